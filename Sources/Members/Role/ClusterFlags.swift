@@ -77,7 +77,6 @@ package enum ClusterFlags {
     options.membership.name = try flags["name", .value("NAME", parse: checked(name:))]
     options.http = try flags["http", listenAddress]
     options.gossip = try flags["gossip", listenAddress]
-    options.membership.gossipHostName = options.gossip.flatMap { $0.hostIsIPAddress ? nil : $0.host }
     options.isInsecure = flags.has("insecure")
     if let gossip = try flags["advertise", advertiseAddress] {
       options.membership.advertise = gossip.host

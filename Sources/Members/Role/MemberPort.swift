@@ -7,7 +7,7 @@ package enum MemberPort: CaseIterable, Sendable {
 
   var flag: String { self == .http ? "--http" : "--gossip" }
 
-  /// The address of a member that lacks the port's flag, and whose seeds are all on this machine.
+  /// The address of a member that lacks the port's flag. A node's seeds may change the host: see `MemberAddresses`.
   package func defaultAddress(for role: MemberRole) -> Authority {
     switch self {
     case .http: Authority(host: "127.0.0.1", port: role == .node ? 55568 : 55555)

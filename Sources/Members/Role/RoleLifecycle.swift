@@ -169,8 +169,10 @@ package final class RoleLifecycle: @unchecked Sendable {
   package func join(
     http: SocketAddress, tags: [String: String] = [:], dataDirectory: String? = nil
   ) async throws(StartError) -> Membership {
-    try await Membership.start(
-      options.membership, role: role, http: http, gossip: addresses.gossip, tags: tags, dataDirectory: dataDirectory,
+    var options = options.membership
+    options.ownHost = addresses.ownHost
+    return try await Membership.start(
+      options, role: role, http: http, gossip: addresses.gossip, tags: tags, dataDirectory: dataDirectory,
       on: loop, log: log)
   }
 

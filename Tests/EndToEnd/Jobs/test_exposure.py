@@ -45,10 +45,9 @@ def test_the_readmes_commands_start_a_cluster_on_three_hosts(processes, is_secur
             listing = hosts["host-1"].run(PROGRAM, *shlex.split(line, comments=True)[1:])
     assert all(address in listing for address in ("10.9.0.1:7946", "10.9.0.2:7947", "10.9.0.3:7947"))
 
-    # A node on the coordinator's own host needs no other address than loopback.
+    # On the coordinator's own host, only credentials take a node beyond loopback.
     flag = "--secure ../cluster/node-any" if is_secure else ""
     local = start(processes, hosts["host-1"], f"ignareo node {flag} --join host-1", "local")
-    assert (local["http"], local["gossip"]) == ("127.0.0.1:55568", "127.0.0.1:7947")
 
     client = ["--coordinator", "host-1:55555", *(["--secure", "cluster"] if is_secure else [])]
     write("tasks.ndjson", [json.dumps({"task": "sleep", "args": {"seconds": 0.1}})] * 300)
@@ -60,6 +59,9 @@ def test_the_readmes_commands_start_a_cluster_on_three_hosts(processes, is_secur
             break
     assert len(used) == 3
     members = json.loads(hosts["host-3"].run(PROGRAM, "nodes", "--json", *client))["nodes"]
+    ip = "10.9.0.1" if is_secure else "127.0.0.1"
+    advertised = [(member["http"], member["gossip"]) for member in members if member["name"] == local["name"]]
+    assert advertised == [(f"{ip}:55568", f"{ip}:7947")]
     assert sum(member.get("open", False) for member in members) == (0 if is_secure else 3)
 
 

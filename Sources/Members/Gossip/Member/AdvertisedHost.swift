@@ -29,10 +29,8 @@ struct AdvertisedHost {
       Self.warnIfLoopback(http.host, addresses ?? [], flag: "--advertise-http", listening, log)
     }
     guard let advertise = options.advertise else {
-      // If `--gossip` is this machine's name and resolves to loopback, `ListeningAddress.resolve` may have replaced it
-      // with the wildcard address. That is the case if `listening` is a wildcard although `--gossip` is a name.
       host = nil
-      if listening.isUnspecified, let name = options.gossipHostName {
+      if listening.isUnspecified, let name = options.ownHost {
         candidates = await Self.addresses(forOwnName: name, options, on: loop)
       } else {
         candidates =

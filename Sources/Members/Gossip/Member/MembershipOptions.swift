@@ -8,8 +8,9 @@ package struct MembershipOptions: Sendable {
   /// The pattern of member names that this member's certificate allows, with a single `*`, such as `node-*`. If `name`
   /// is nil, the member's name is this pattern with the derived name in place of the `*`.
   package var namePattern = "*"
-  /// The host of `--gossip`, if it is a name.
-  package var gossipHostName: String?
+  /// The name or address of this machine for which gossip listens on the wildcard address. It decides what is
+  /// advertised without `advertise`.
+  package var ownHost: String?
   /// The host that other members connect to (`--advertise`). If nil, the bound address is advertised, or one of this
   /// machine's addresses if the bound address is a wildcard.
   package var advertise: String?

@@ -66,7 +66,7 @@ package final class TargetGuard: Sendable {
       else { return nil }
       cause = "a redirect from another address may not lead to a loopback, link-local or cloud metadata address"
     }
-    return "\(cause); to allow it, start the node or the job with --allow-target \(host)"
+    return "\(cause); to allow it, start the node, or a job without a cluster, with --allow-target \(host)"
   }
 
   private func isMember(_ address: SocketAddress) -> Bool { members.withLock { $0.contains(address.canonical) } }
