@@ -57,7 +57,7 @@ struct Driver {
       case .nodeLost(let loss): losses.append(loss)
       case .nodeEjected(let node): ejections.append(node.name)
       case .nodeImpaired(let node): impairments.append(node.name)
-      case .nodeRestored: break
+      case .nodeRestored, .programDeclined: break
       case .keyPaused(let pause): pauses.append(pause)
       case .batchEnded(let id, let progress): ended[id] = progress
       case .batchAutoPaused(let id, let cause):

@@ -202,7 +202,7 @@ extension World {
         if progress.counts.total != sizes[id] { recordViolation("a batch ended with \(progress.counts)") }
       case .wake(let at): later(at - now, .wake)
       case .attemptFailed, .nodeLost, .keyPaused, .ignored, .recall, .batchAutoPaused, .nodeEjected, .nodeRestored,
-        .nodeImpaired:
+        .programDeclined, .nodeImpaired:
         break
       }
     }

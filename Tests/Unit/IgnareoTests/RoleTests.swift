@@ -99,7 +99,8 @@ struct RoleTests {
     defer { loop.stop() }
     let site = try await loop.spawn { try Website(loop) { _, _ in } }.value
     var configuration = configuration()
-    configuration.cluster.http = try #require(Authority(site.authority))
+    let address = try #require(Authority(site.authority))
+    configuration.cluster.http = address
     let status = try await runRole { [configuration] in NodeRole.run(configuration, .builtIn) }
     #expect(status == 1)
     await loop.spawn { site.close() }.value

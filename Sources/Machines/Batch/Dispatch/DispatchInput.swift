@@ -144,6 +144,8 @@ extension DispatchMachine {
     case ejected(EjectedNode)
     /// The node fails some kinds of tasks, and still gets the others.
     case impaired(ImpairedNode)
+    /// The node cannot load a batch's program.
+    case declined(node: String)
     /// An ejected or impaired node is back in normal use.
     case restored(node: String)
     /// The scheduler ignored an input.

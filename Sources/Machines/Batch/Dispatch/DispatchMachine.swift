@@ -235,6 +235,7 @@ package struct DispatchMachine: Sendable {
     case .nodeLost(let loss): effects.append(.nodeLost(loss))
     case .nodeEjected(let node): effects.append(.log(.ejected(node)))
     case .nodeImpaired(let node): effects.append(.log(.impaired(node)))
+    case .programDeclined(let name): effects.append(.log(.declined(node: name)))
     case .nodeRestored(let name): effects.append(.log(.restored(node: name)))
     case .keyPaused(let pause): effects.append(.paused(pause))
     case .batchEnded(let id, let progress):

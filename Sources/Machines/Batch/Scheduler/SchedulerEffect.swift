@@ -34,6 +34,8 @@ extension Scheduler {
     case nodeRestored(String)
     /// A node has a new problem, but stays in service.
     indirect case nodeImpaired(ImpairedNode)
+    /// The node with this name cannot load a batch's program, so `taskWarnings` may have a new entry.
+    case programDeclined(node: String)
     /// The scheduler has paused a batch on its own initiative.
     indirect case batchAutoPaused(UUIDv7, StopCause)
     /// Every task of the batch has a result, and the scheduler has removed the batch.

@@ -386,6 +386,10 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
       log.warning("node_ejected", ["node": node.name, "cause": node.cause, "effect": "its tasks run on other nodes"])
     case .impaired(let node):
       findings.redact(node) { [log] in log.warning("node_impaired", ["node": node.name, "problem": $0]) }
+    case .declined(let node):
+      log.debug("program_declined", ["node": node])
+      // Starts redacting the node's warning, so that it is ready when the batch's user asks for it.
+      _ = findings.warnings(in: scheduler)
     case .restored(let node): log.info("node_restored", ["node": node])
     case .ignored(let reason): log.debug("input_ignored", ["why": "\(reason)"])
     }

@@ -33,6 +33,7 @@ enum Declines {
       let suspension = Suspension(
         of: node, for: program, among: attempt.constraint, failure, watchedSince: ledger.now, at: ledger.now)
       SuspensionControl.begin(suspension, &ledger)
+      ledger.effects.append(.programDeclined(node: ledger.nodes[node].name))
     }
     if !shouldRetryElsewhere(attempt, ledger) {
       // A node that reported a different error may have declined a different function of the batch, so try it again.
