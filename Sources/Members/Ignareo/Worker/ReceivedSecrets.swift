@@ -26,7 +26,15 @@ struct ReceivedSecrets {
       secret.split(whereSeparator: \.isNewline).map { String($0.drop(while: \.isWhitespace)) }
         .filter { $0 != secret && $0.utf8.count >= Self.minLineBytes }
     }
-    masks.append(SecretMask(new + lines))
+    masks.append(SecretMask(new + lines + (new + lines).flatMap(Self.hexEscapedForms)))
+  }
+
+  /// The forms in which Python prints a secret that is not ASCII: as `bytes`, and through `ascii()`.
+  private static func hexEscapedForms(of secret: String) -> [String] {
+    guard secret.utf8.contains(where: { $0 >= 0x80 }) else { return [] }
+    return [secret.utf8.map(Unicode.Scalar.init), Array(secret.unicodeScalars)].map { scalars in
+      scalars.map { 0x80...0xff ~= $0.value ? "\\x" + String($0.value, radix: 16) : String($0) }.joined()
+    }
   }
 
   /// Returns a line of output for the node's log: masked, and then cut. The worker may have cut it already.

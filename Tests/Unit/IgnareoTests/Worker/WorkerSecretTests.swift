@@ -14,6 +14,7 @@ private let leakyWorker = """
       if how == 'stderr': say('<' + key + '>')
       if how == 'stdout': print('<' + key + '>', flush=True)
       if how == 'cut': say('x' * 2030 + urllib.parse.quote(key).replace('/', '%2f'))
+      if how == 'escaped': say(repr(key.encode()) + ' ' + ascii(key))
       if how == 'log': answer(task, log='<' + key + '>')
       if how == 'crash': sys.exit('<' + key + '>')
       if how == 'hang': continue
@@ -65,6 +66,14 @@ struct WorkerSecretTests {
       #expect(guess?.message == "made/up/k")
       try await bench.event("worker_says", count: 2)
       #expect(!bench.log.text.contains("made"))
+    }
+  }
+
+  @Test("a secret that is not ASCII is masked in Python's escaped forms")
+  func hexEscapes() async throws {
+    try await withWorker(leakyWorker) { bench async throws in
+      try bench.add(secret: #"made-pä'ss"w\rd-€"#, how: "escaped")
+      #expect(try await bench.event("worker_says")["line"]?.string == "b'…' '…'")
     }
   }
 
