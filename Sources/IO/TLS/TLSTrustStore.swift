@@ -14,21 +14,28 @@ package final class TLSTrustStore: @unchecked Sendable {
 
   /// Loads a PEM CA bundle from a file.
   ///
-  /// - Throws: a `TLSFailure` with the cause `other` if the file cannot be read or is not a valid PEM bundle.
-  package init(file: String) throws(TLSFailure) {
-    store = Self.makeStore()
+  /// - Parameter revocationFile: certificate revocation lists (CRLs) in PEM format. With them, a chain must lead to a
+  ///   root CA, and each CA in it needs a current list.
+  /// - Throws: a `TLSFailure` with the cause `other` if a file cannot be read or is not a valid PEM bundle.
+  package init(file: String, revocationFile: String? = nil) throws(TLSFailure) {
+    store = Self.makeStore(checksRevocation: revocationFile != nil)
     certificates = []
+    // Throwing does not leak the store: all properties are initialized, so `deinit` runs.
+    try load(file, describedAs: "CA certificates", converter: "x509")
+    if let revocationFile { try load(revocationFile, describedAs: "revocation lists", converter: "crl") }
+  }
+
+  /// - Parameter converter: the `openssl` command for this kind of file.
+  private func load(_ file: String, describedAs contents: String, converter: String) throws(TLSFailure) {
     ERR_clear_error()
-    guard X509_STORE_load_file(store, file) == 1 else {
-      // Throwing does not leak the store: all properties are initialized, so `deinit` runs.
-      let errorCode = ERR_peek_error()
-      ERR_clear_error()
-      let reason =
-        ERR_GET_LIB(errorCode) == ERR_LIB_SYS
-        ? String(cString: strerror(ERR_GET_REASON(errorCode)))
-        : "it is not a valid PEM bundle; convert a DER file with `openssl x509 -inform der -in FILE`"
-      throw TLSFailure(.other, "the CA certificates in \(file) cannot be used: \(reason)")
-    }
+    guard X509_STORE_load_file(store, file) != 1 else { return }
+    let errorCode = ERR_peek_error()
+    ERR_clear_error()
+    let reason =
+      ERR_GET_LIB(errorCode) == ERR_LIB_SYS
+      ? String(cString: strerror(ERR_GET_REASON(errorCode)))
+      : "it is not a valid PEM bundle; convert a DER file with `openssl \(converter) -inform der -in FILE`"
+    throw TLSFailure(.other, "the \(contents) in \(file) cannot be used: \(reason)")
   }
 
   /// Parses a CA bundle.
@@ -45,10 +52,12 @@ package final class TLSTrustStore: @unchecked Sendable {
 
   deinit { X509_STORE_free(store) }
 
-  private static func makeStore() -> OpaquePointer {
+  private static func makeStore(checksRevocation: Bool = false) -> OpaquePointer {
     guard let store = X509_STORE_new() else { fatalError("OpenSSL has no memory") }
     // Treat every certificate in the store as a trust anchor, even an intermediate CA or a server's leaf certificate.
-    X509_STORE_set_flags(store, UInt(X509_V_FLAG_PARTIAL_CHAIN))
+    // Revocation needs the whole chain instead, because a certificate's issuer signs the list that revokes it.
+    let flags = checksRevocation ? X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL : X509_V_FLAG_PARTIAL_CHAIN
+    X509_STORE_set_flags(store, UInt(flags))
     return store
   }
 }

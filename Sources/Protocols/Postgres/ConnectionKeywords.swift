@@ -10,7 +10,7 @@ struct ConnectionKeywords {
     "host": "PGHOST", "port": "PGPORT", "user": "PGUSER", "password": "PGPASSWORD", "dbname": "PGDATABASE",
     "sslmode": "PGSSLMODE", "sslrootcert": "PGSSLROOTCERT", "channel_binding": "PGCHANNELBINDING",
     "connect_timeout": "PGCONNECT_TIMEOUT", "application_name": "PGAPPNAME", "target_session_attrs": nil,
-    "options": "PGOPTIONS", "passfile": "PGPASSFILE",
+    "options": "PGOPTIONS", "passfile": "PGPASSFILE", "sslcrl": "PGSSLCRL",
   ]
 
   /// The libpq keywords that are not supported, each with its environment variable. Such a keyword in a URL is an
@@ -18,7 +18,7 @@ struct ConnectionKeywords {
   static let unsupported = [
     "hostaddr": "PGHOSTADDR", "service": "PGSERVICE", "servicefile": "PGSERVICEFILE", "require_auth": "PGREQUIREAUTH",
     "requirepeer": "PGREQUIREPEER", "requiressl": "PGREQUIRESSL", "sslcert": "PGSSLCERT", "sslkey": "PGSSLKEY",
-    "sslcertmode": "PGSSLCERTMODE", "sslcrl": "PGSSLCRL", "sslcrldir": "PGSSLCRLDIR", "sslsni": "PGSSLSNI",
+    "sslcertmode": "PGSSLCERTMODE", "sslcrldir": "PGSSLCRLDIR", "sslsni": "PGSSLSNI",
     "sslcompression": "PGSSLCOMPRESSION", "sslnegotiation": "PGSSLNEGOTIATION",
     "ssl_min_protocol_version": "PGSSLMINPROTOCOLVERSION", "ssl_max_protocol_version": "PGSSLMAXPROTOCOLVERSION",
     "min_protocol_version": "PGMINPROTOCOLVERSION", "max_protocol_version": "PGMAXPROTOCOLVERSION",

@@ -37,6 +37,8 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
   package let sslMode: SSLMode
   /// The trusted CAs, or nil if the server's certificate is not verified.
   package let rootCertificates: RootCertificates?
+  /// The path of the certificate revocation lists (CRLs). As in libpq, they apply only to CAs from a file.
+  package let revocationFile: String?
   package let channelBinding: ChannelBinding
   /// The connect timeout per host, or nil if `connect_timeout` is not set to a positive number.
   package let connectTimeout: Duration?
@@ -67,7 +69,7 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
   /// - Parameters:
   ///   - environment: the environment variables. libpq's variables, such as `PGPASSWORD`, supply defaults for
   ///     parameters that the URL omits.
-  ///   - fileExists: finds libpq's default for `sslrootcert`, which applies only if it exists.
+  ///   - fileExists: finds libpq's defaults for `sslrootcert` and `sslcrl`, which apply only if they exist.
   package init(
     _ text: String, environment: [String: String], fileExists: (String) -> Bool = { _ in false }
   ) throws(Invalid) {
@@ -84,8 +86,18 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     ignoredVariables = ConnectionKeywords.ignoredVariables(in: environment)
     applicationName = keywords["application_name"] ?? "ignareo"
     channelBinding = try Self.choice("channel_binding", in: keywords) ?? .prefer
-    let defaultRoot = environment["HOME"].map { "\($0)/.postgresql/root.crt" }.flatMap { fileExists($0) ? $0 : nil }
-    (sslMode, rootCertificates) = try Self.tls(keywords, defaultRoot: defaultRoot)
+    func defaultFile(_ name: String) -> String? {
+      environment["HOME"].map { "\($0)/.postgresql/\(name)" }.flatMap { fileExists($0) ? $0 : nil }
+    }
+    (sslMode, rootCertificates) = try Self.tls(keywords, defaultRoot: defaultFile("root.crt"))
+    if case .file = rootCertificates {
+      revocationFile = keywords["sslcrl"] ?? defaultFile("root.crl")
+    } else {
+      guard keywords["sslcrl"] == nil || sslMode == .disable else {
+        throw Invalid(text: "sslcrl (PGSSLCRL) needs a CA; add sslrootcert=FILE")
+      }
+      revocationFile = nil
+    }
     if channelBinding == .require, sslMode == .disable {
       throw Invalid(text: "channel_binding=require needs TLS; remove sslmode=disable")
     }

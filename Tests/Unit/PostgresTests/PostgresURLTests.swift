@@ -75,6 +75,20 @@ import Testing
     #expect(try roots("sslmode=disable") == nil && roots("sslmode=require", home: "/other") == nil)
   }
 
+  @Test("an existing ~/.postgresql/root.crl is the default of sslcrl, which needs a CA file")
+  func revocationFile() throws {
+    func file(_ query: String, home: String = "/h") throws -> String? {
+      try PostgresURL("postgres://u@h?\(query)", environment: ["HOME": home]) { $0 == "/h/.postgresql/root.crl" }
+        .revocationFile
+    }
+    #expect(try file("sslrootcert=ca") == "/h/.postgresql/root.crl" && file("sslrootcert=ca&sslcrl=own") == "own")
+    #expect(try file("sslrootcert=ca", home: "/other") == nil)
+    for query in ["", "sslrootcert=system", "sslrootcert=ca&sslcrl=own&sslmode=disable"] {
+      #expect(try file(query) == nil, "\(query)")
+    }
+    #expect(throws: PostgresURL.Invalid.self) { try file("sslmode=verify-full&sslcrl=own") }
+  }
+
   @Test("a variable that asks for what the client does anyway is not reported as ignored")
   func ignoredVariables() throws {
     let environment = ["PGGSSENCMODE": "disable", "PGCLIENTENCODING": "UTF8", "PGSSLSNI": "0"]

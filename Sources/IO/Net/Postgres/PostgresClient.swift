@@ -53,20 +53,7 @@ package final class PostgresClient: @unchecked Sendable {
   package init(_ url: PostgresURL, on loop: EventLoop) throws(PostgresError) {
     self.url = url
     self.loop = loop
-    var file: String?
-    if case .file(let path) = url.rootCertificates { file = path }
-    if url.rootCertificates == .system {
-      CAFileCache.prepareSystemBundle()
-      file = CAFileCache.systemBundlePath
-      guard file != nil else {
-        throw PostgresError(message: "this system has no CA bundle; install ca-certificates, or add sslrootcert=FILE")
-      }
-    }
-    do throws(TLSFailure) {
-      context = try .client(
-        trusting: try file.map(TLSTrustStore.init(file:)), verifiesHostName: url.sslMode == .verifyFull,
-        protocols: ["postgresql"])
-    } catch { throw PostgresError(message: "sslrootcert: \(error.text)") }
+    context = try TLSContext.client(for: url)
   }
 
   /// Runs the statements in one implicit transaction, that is, atomically without `BEGIN` and `COMMIT`.

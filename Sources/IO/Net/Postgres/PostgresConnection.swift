@@ -15,8 +15,10 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     case failed(PostgresError, mayDependOnTLS: Bool)
   }
 
-  /// The thread that reads the password file and derives SCRAM keys. Nil if the thread could not be started, in which
-  /// case both run on the event loop.
+  private typealias Settings = Result<(url: PostgresURL, context: TLSContext), PostgresError>
+
+  /// The thread that reads files and derives SCRAM keys. Nil if the thread could not be started, in which case both
+  /// run on the event loop.
   private static let authenticationThread = try? BackgroundThread("scram")
 
   let host: PostgresURL.Host
@@ -26,7 +28,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
   private let url: PostgresURL
   private let loop: EventLoop
   private let encryption: PostgresSession.Encryption
-  private let context: TLSContext
+  private var context: TLSContext
   private var lookup: Resolver.Lookup?
   private var connector: HappyEyeballsConnector?
   private var socket: TCPConnection?
@@ -82,9 +84,8 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     case .success(let socket):
       self.socket = socket
       socket.delegate = self
-      guard let path = url.passwordFile else { return startSession(url) }
-      // The password file is reread for each connection, so that rotating the password needs no restart.
-      let read = { @Sendable [url, host] in url.withPassword(for: host, from: (try? File.contents(at: path)) ?? []) }
+      guard url.passwordFile != nil || url.revocationFile != nil else { return startSession(.success((url, context))) }
+      let read = { @Sendable [url, host, context] in Self.readFiles(of: url, for: host, context) }
       guard let thread = Self.authenticationThread else { return startSession(read()) }
       thread.run(on: loop, read) { [self] in startSession($0) }
     case .failure(let error):
@@ -92,8 +93,20 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     }
   }
 
-  private func startSession(_ url: PostgresURL) {
+  /// Rereads the files that change while a client lives: passwords are rotated, and revocation lists expire.
+  private static func readFiles(of url: PostgresURL, for host: PostgresURL.Host, _ context: TLSContext) -> Settings {
+    Result { () throws(PostgresError) in
+      (
+        url.passwordFile.map { url.withPassword(for: host, from: (try? File.contents(at: $0)) ?? []) } ?? url,
+        url.revocationFile == nil ? context : try .client(for: url)
+      )
+    }
+  }
+
+  private func startSession(_ settings: Settings) {
     guard let socket else { return }
+    let url: PostgresURL
+    do { (url, context) = try settings.get() } catch { return fail(error) }
     // The client nonce for SCRAM authentication.
     let nonce = (0..<18).map { _ in UInt8.random(in: .min ... .max) }
     session = PostgresSession(url, encryption: encryption, isLoopback: socket.peer.isLoopback, nonce: nonce)
@@ -145,7 +158,8 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     }
     // The file may be the default, which the user has never named.
     let file = if case .file(let path) = url.rootCertificates { " (\(path))" } else { "" }
-    let hint = failure.certificate == .server ? "; check sslrootcert\(file) and the host name in the URL" : ""
+    let lists = url.revocationFile.map { ", sslcrl (\($0))" } ?? ""
+    let hint = failure.certificate == .server ? "; check sslrootcert\(file)\(lists) and the host name in the URL" : ""
     fail(PostgresError(message: "TLS: \(failure.text)\(hint)"), mayDependOnTLS: true)
   }
 }

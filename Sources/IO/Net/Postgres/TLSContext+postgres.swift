@@ -1,0 +1,25 @@
+import Postgres
+import TLS
+
+extension TLSContext {
+  /// Returns a context that verifies a PostgreSQL server as `url` demands. It reads files, so it blocks.
+  static func client(for url: PostgresURL) throws(PostgresError) -> TLSContext {
+    var file: String?
+    if case .file(let path) = url.rootCertificates { file = path }
+    if url.rootCertificates == .system {
+      CAFileCache.prepareSystemBundle()
+      file = CAFileCache.systemBundlePath
+      guard file != nil else {
+        throw PostgresError(message: "this system has no CA bundle; install ca-certificates, or add sslrootcert=FILE")
+      }
+    }
+    do throws(TLSFailure) {
+      let trustStore = try file.map { file throws(TLSFailure) in
+        try TLSTrustStore(file: file, revocationFile: url.revocationFile)
+      }
+      return try .client(trusting: trustStore, verifiesHostName: url.sslMode == .verifyFull, protocols: ["postgresql"])
+    } catch {
+      throw PostgresError(message: "sslrootcert\(url.revocationFile == nil ? "" : " or sslcrl"): \(error.text)")
+    }
+  }
+}
