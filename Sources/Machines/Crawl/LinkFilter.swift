@@ -17,6 +17,8 @@ package struct LinkFilter: Sendable {
   package private(set) var children: CrawlChildren
   /// Whether the response came from a public address. If so, its links to other sites may not lead to private ones.
   package var isAtPublicAddress = true
+  /// Whether the response came from an address that is known to be neither loopback, link-local nor cloud metadata.
+  package var isAtRemoteAddress = false
   /// The choices that this task has received, from which `childMark` is built.
   package var choices: [LocaleChoice] = []
   /// Whether the task has a `ChoiceMark`, which its children inherit.
@@ -197,6 +199,7 @@ package struct LinkFilter: Sendable {
   package mutating func redirect(to target: CrawlURL) -> SkipReason? {
     let shortHash = CrawlStep.shortHash
     var next = step.redirected(from: url)
+    next.isRedirectedByRemote = isAtRemoteAddress && plan.site(of: target) == nil
     var link = resolver.link(to: target)
     let ownLink = resolver.link(to: url)
     if step.redirects == 0 {

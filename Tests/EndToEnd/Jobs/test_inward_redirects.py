@@ -3,6 +3,7 @@
 import pathlib
 import subprocess
 import sys
+import uuid
 
 import pytest
 from harness import PROGRAM, Site, ignareo, post, results, until, write
@@ -17,6 +18,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_response(307 if target else 200)
         self.send_header("Location", target)
         self.end_headers()
+    def do_GET(self):
+        if self.path != "/links":
+            return self.do_POST()
+        self.send_response(200)
+        self.send_header("Content-Type", "text/html")
+        self.end_headers()
+        self.wfile.write(b"<a href=/?http://app.localhost/></a>")
 server = http.server.ThreadingHTTPServer(("0.0.0.0", 80), Handler)
 print(flush=True)
 server.serve_forever()
@@ -45,14 +53,43 @@ def test_a_redirect_reaches_no_member_but_a_tasks_own_url_does(cluster):
     assert "draining" not in pathlib.Path("log").read_text()
 
 
-@pytest.mark.parametrize("arguments", [{}, {"proxy": "http://127.0.0.1:80"}])
-def test_a_job_follows_no_redirect_from_another_address_to_this_machine(processes, arguments):
+def test_a_member_refuses_the_redirect_of_a_job_that_does_not_know_it(cluster):
+    members = cluster()
+    site = Site(lambda request: (307, "", {"Location": request.path[1:], "Ignareo-Redirect": str(uuid.uuid4())}))
+    members.call("/queues/next", {}, method="PUT")
+    addition = post(f"{site.url}/{members.url}/queues/next/tasks", json=[{"task": "echo"}])
+    drain = post(f"{site.url}/http://{members.nodes[0]}/drain")
+    refused = results(ignareo("run", write("tasks.ndjson", [addition, drain]), "-o", "-").stdout)
+    errors = [result["error"] for result in refused]
+    assert [(error["code"], error["may_have_executed"]) for error in errors] == [("forbidden_target", True)] * 2
+    assert all("--allow-target 127.0.0.1" in error["message"] for error in errors)
+    assert (len(site.requests), "draining" in pathlib.Path("log").read_text()) == (2, False)
+
+    allowed = ignareo("run", write("addition.ndjson", [addition]), "-o", "-", "--allow-target", "127.0.0.1")
+    assert [result["value"]["status"] for result in results(allowed.stdout)] == [202]
+
+
+def test_a_crawl_follows_no_redirect_to_a_member(cluster):
+    target = f"{cluster().url}/status"
+    page = (200, "<a href=/out></a>", {"Content-Type": "text/html"})
+    site = Site(lambda request: page if request.path == "/" else (302, "", {"Location": target}))
+    rows = results(ignareo("crawl", site.url, "--check-external", "--ignore-robots", "-o", "-").stdout)
+    assert [row["error"]["code"] for row in rows if row["id"] == target] == ["forbidden_target"]
+
+
+@pytest.fixture
+def host(processes):
+    """A machine on which `SERVER` has a public, a private and the loopback addresses."""
     host = processes.machine("--net")
     write("hosts", ["203.0.113.1 shop.test", "10.1.2.3 wiki.test", "127.0.0.1 localhost app.localhost"])
     host.shell("mount --bind hosts /etc/hosts; ip link set lo up")
     host.shell("for address in 203.0.113.1 10.1.2.3; do ip addr add $address dev lo; done")
     processes.start([*host.enter, sys.executable, "-c", SERVER], stderr=subprocess.DEVNULL)
+    return host
 
+
+@pytest.mark.parametrize("arguments", [{}, {"proxy": "http://127.0.0.1:80"}])
+def test_a_job_follows_no_redirect_from_another_address_to_this_machine(host, arguments):
     def run(chain, flags=""):
         log = pathlib.Path(write("requests", []))
         write("tasks.ndjson", [post("?".join(f"http://{name}/" for name in chain.split()), **arguments)])
@@ -64,3 +101,14 @@ def test_a_job_follows_no_redirect_from_another_address_to_this_machine(processe
     assert run("shop.test app.localhost", "--allow-target app.localhost") == (None, "shop.test app.localhost")
     for chain in "shop.test wiki.test", "localhost 127.0.0.2", "localhost shop.test localhost":
         assert run(chain) == (None, chain)
+
+
+def test_a_crawl_follows_no_redirect_from_another_address_to_this_machine(host):
+    def crawl(site, flags=""):
+        log = pathlib.Path(write("requests", []))
+        command = f"{PROGRAM} crawl http://{site}/links --within http://{site}/ --check-external --ignore-robots"
+        rows = results(host.shell(f"{command} {flags} 2> messages || true"))
+        return [row["error"]["code"] for row in rows if "error" in row], "app.localhost" in log.read_text()
+
+    assert crawl("shop.test") == crawl("wiki.test") == (["forbidden_target"], False)
+    assert crawl("localhost") == crawl("shop.test", "--allow-target app.localhost") == ([], True)

@@ -126,6 +126,8 @@ package struct HTTPClientRequest: Sendable {
   /// Whether to turn on `forbidsPrivateAddresses` as soon as the request or one of its redirects goes to a host whose
   /// addresses are all public. This keeps a public site from redirecting to a private address.
   package var staysPublic = false
+  /// Set if the URL is the target of a redirect that the caller follows itself. `TargetGuard` then judges it as one.
+  package var redirectSource: RedirectSource?
   /// An object in which the client records whether the request and its redirects went to private addresses.
   package var addressLog: AddressLog?
   /// The credentials for Digest authentication (RFC 7616), which needs a challenge from the server first. For other

@@ -13,10 +13,13 @@ package protocol HTTPHandler: AnyObject, Sendable {
   /// Returns the minimum role (`read` < `submit` < `operate`) that a client needs for `request`, or nil if the route is
   /// public. The role is enforced only if authentication is enabled.
   func role(for request: HTTPRequestHead) -> AccessRole?
+  /// Returns whether to handle a request that has this `RedirectMark`.
+  func accepts(redirectMark: String) -> Bool
 }
 
 extension HTTPHandler {
   package var routes: [String] { [] }
   /// Requires the most privileged role by default.
   package func role(for request: HTTPRequestHead) -> AccessRole? { .operate }
+  package func accepts(redirectMark: String) -> Bool { false }
 }

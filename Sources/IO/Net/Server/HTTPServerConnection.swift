@@ -205,6 +205,9 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     } catch {
       return exchange.respond(error)
     }
+    if let mark = head.headers[RedirectMark.fieldName], !server.handler.accepts(redirectMark: mark) {
+      return exchange.respond(RedirectMark.refusal)
+    }
     guard let authenticator = server.security.authenticator else { return server.handler.handle(exchange) }
     authenticator.authorize(exchange, requiring: server.handler.role(for: head), from: clientNames) {
       server.handler.handle(exchange)

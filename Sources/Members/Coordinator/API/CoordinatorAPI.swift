@@ -32,6 +32,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     var readinessProblem: () -> Problem? = { nil }
     /// Whether the journal is in PostgreSQL.
     var hasDatabase = false
+    /// The `journal_id` of `GET /status`, which the coordinator shares with its standbys.
+    var journalID: String?
   }
 
   let endpoints: Endpoints
@@ -117,6 +119,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     default: if !exchange.request.isSafe { throw refusal }
     }
   }
+
+  func accepts(redirectMark: String) -> Bool { redirectMark == environment?.journalID }
 
   func handle(_ exchange: HTTPExchange) {
     let request = exchange.request

@@ -105,7 +105,7 @@ final class ClusterView: @unchecked Sendable {
         if let conflict = self.membership.nameConflict { return .nameTaken(conflict) }
         if let failure = self.service.journal.engine.failure { return .unready(failure) }
         return self.service.registry.refusesBatches() ? .full : nil
-      }, hasDatabase: groupMetrics.hosts != nil)
+      }, hasDatabase: groupMetrics.hosts != nil, journalID: journalID)
   }
 
   /// The response body of `GET /status`.

@@ -29,6 +29,8 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
     return route.template.role(isSafe: request.isSafe)
   }
 
+  func accepts(redirectMark: String) -> Bool { redirectMark == journalID }
+
   func handle(_ exchange: HTTPExchange) {
     let request = exchange.request
     guard let route = CoordinatorRoute(request.pathSegments) else { return exchange.respond(.notFound(request.path)) }
@@ -69,7 +71,9 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
     // coordinator.
     exchange.closeAfterResponse()
     guard let active else { return exchange.respond(problem(status: 503)) }
-    exchange.respond(problem(status: 307), headers: ["Location": active + exchange.request.pathAndQuery])
+    var headers: HTTPHeaders = ["Location": active + exchange.request.pathAndQuery]
+    headers[RedirectMark.fieldName] = journalID
+    exchange.respond(problem(status: 307), headers: headers)
   }
 
   private func problem(status: Int) -> Problem {

@@ -29,7 +29,7 @@ struct CrawlPosition: Sendable {
   private var robots: RobotsFetch?
   /// Whether the crawl is logged in, which means that its requests use credentials or a secret.
   private let hasCredentials: Bool
-  /// Records whether the request went to a private address. Nil unless `crawl.guardsAddresses` is true.
+  /// Records whether the request went to a private address. Nil if the task cannot lead outside the crawl's sites.
   private let addresses: AddressLog?
 
   /// Returns nil if the crawl's rules have changed since the task was added, and forbid its URL.
@@ -52,7 +52,7 @@ struct CrawlPosition: Sendable {
     // From here on, the step has the kind that the crawl's current rules give it.
     var step = step
     step.kind = kind
-    addresses = crawl.guardsAddresses ? AddressLog() : nil
+    addresses = crawl.options.checksLinks || crawl.options.checksExternal || kind == .sitemap ? AddressLog() : nil
     receivedKeys = context.run.shared.batch?.caches.receivedKeys
     self.step = step
     self.url = url
@@ -183,6 +183,9 @@ struct CrawlPosition: Sendable {
     if isAtOtherSite { plan.request.expected = .all }
     let pipeline = FetchPipeline(plan, context)
     pipeline.fetcher.addressLog = addresses
+    if step.redirects > 0, crawl.site(of: url) == nil {
+      pipeline.fetcher.redirectSource = step.isRedirectedByRemote ? .remote : .local
+    }
     // Saved files get one directory per host if the crawl has several sites.
     pipeline.placement.layout = crawl.row != nil || crawl.sites.count - crawl.aliasCount > 1 ? .hostTree : .tree
     switch step.kind {
@@ -208,6 +211,7 @@ struct CrawlPosition: Sendable {
   func filter(for page: Page, steps: Int) -> LinkFilter {
     var filter = LinkFilter(crawl, at: url, step: step, masks: page.masks, steps: steps)
     filter.isAtPublicAddress = addresses?.isPrivate != true
+    filter.isAtRemoteAddress = addresses?.isLocal == false
     filter.choices = cookies?.choicesForChildren ?? []
     filter.isMarked = cookies?.isMarked == true
     if let storedPages {

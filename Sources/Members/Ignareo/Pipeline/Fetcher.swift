@@ -19,6 +19,8 @@ struct Fetcher {
   var isSaved = false
   /// If set, records whether the request and its redirects went to private addresses.
   var addressLog: AddressLog?
+  /// Set if an earlier task was redirected to the request's URL.
+  var redirectSource: RedirectSource?
   /// The request's access to the response cache. The owner of this fetcher caches the response after accepting it.
   var cache: CachedFetch?
 
@@ -45,6 +47,7 @@ struct Fetcher {
     outgoing.configure(for: request)
     outgoing.cookies = CookieJar()
     outgoing.addressLog = addressLog
+    outgoing.redirectSource = redirectSource
     // `pass` is the attempt's connection to the node's rate limiter. An expected 429 or 503 must not cause a pause.
     context.run.shared.pass?.obeysRetryAfter = !request.expected.contains(429) && !request.expected.contains(503)
     context.run.shared.pass?.willFetch(request)

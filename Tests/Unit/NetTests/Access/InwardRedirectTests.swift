@@ -32,7 +32,7 @@ import Testing
       "127.0.0.1:80 0.0.0.0:1", "127.0.0.1:80 [::1]:1", "127.0.0.1:80 127.0.0.9:1",
       "10.0.0.1:1 192.0.2.1:80 10.0.0.1:1",
     ])
-  func member(chain: String) throws { #expect(try denial(chain)?.contains("a member of the cluster") == true) }
+  func member(chain: String) throws { #expect(try denial(chain)?.contains("a member of a cluster") == true) }
 
   @Test(
     "only a local address may redirect to a local one",
@@ -84,6 +84,59 @@ import Testing
         #expect(error.code == .forbidden && !error.isKnownUnprocessed, "\(error)")
       }
     }
+  }
+
+  @Test("both engines send the mark, and report a member's refusal as forbidden", arguments: Engines.allCases)
+  func unknownMember(engines: Engines) async throws {
+    let member: @Sendable (HTTPExchange) -> Void = { exchange in
+      guard exchange.request.headers.contains(RedirectMark.fieldName) else {
+        return exchange.respond(status: 307, headers: ["Location": exchange.request.query["to"] ?? ""])
+      }
+      exchange.respond(RedirectMark.refusal)
+    }
+    try await withServer(member) { (server, loop) async throws in
+      var configuration = HTTPClientConfiguration()
+      configuration.engines = engines
+      let client = HTTPClient(loop: loop, configuration: configuration)
+      defer { client.close() }
+      let port = server.localAddress.port
+      let request = HTTPClientRequest("http://127.0.0.1:\(port)/?to=//localhost:\(port)/", method: "POST")
+      let error = try await failure(of: request, on: client)
+      #expect(error.code == .forbidden && !error.isKnownUnprocessed, "\(error)")
+      #expect(error.message.hasSuffix("--allow-target localhost"))
+    }
+  }
+
+  /// - Parameter chain: the first URL, and then each redirect's target.
+  private func mark(_ chain: String, offered: String? = nil) -> String? {
+    let urls = chain.split(separator: " ").map(String.init)
+    var mark = RedirectMark()
+    var request = HTTPClientRequest(urls[0])
+    var headers = HTTPHeaders()
+    headers[RedirectMark.fieldName] = offered
+    for (source, target) in zip(urls, urls.dropFirst()) {
+      request.url = target
+      mark.update(&request, redirectedFrom: source, by: exchange(&headers, with: [:]))
+    }
+    return request.headers[RedirectMark.fieldName]
+  }
+
+  @Test("a request is marked while redirects have led it away from its own origin")
+  func marked() {
+    for chain in ["http://a/ http://b/", "http://a/ http://a:1/", "http://a/ http://b/ https://b/"] {
+      #expect(mark(chain) == "foreign", "\(chain)")
+    }
+    for chain in ["http://a/ http://a/x", "http://a/ https://a/", "https://a/ https://login/ https://a/x"] {
+      #expect(mark(chain) == nil, "\(chain)")
+    }
+  }
+
+  @Test("a standby's mark reaches only the origin that it redirects to, and a site cannot blank the mark")
+  func offeredMark() {
+    let journal = "0b0e8a52-6b1c-4f0e-9d55-3c1f6f1f2a77"
+    #expect(mark("http://standby/ http://active/login http://active/", offered: journal) == journal)
+    #expect(mark("http://standby/ http://active/ http://other/", offered: journal) == "foreign")
+    for value in ["", "\u{b}", "refused"] { #expect(mark("http://a/ http://b/", offered: value) == "foreign") }
   }
 
   @Test("a long location is masked before it is cut")

@@ -17,6 +17,7 @@ private final class Closure: HTTPHandler, @unchecked Sendable {
   private let body: (HTTPExchange) -> Void
   init(_ body: @escaping (HTTPExchange) -> Void) { self.body = body }
   func handle(_ exchange: HTTPExchange) { body(exchange) }
+  func accepts(redirectMark: String) -> Bool { true }
 }
 
 func withServer(

@@ -22,10 +22,9 @@ enum PrivateAddresses {
   /// A proxy resolves names itself, so through a proxy only IP literals and well-known local names can be recognized as
   /// private.
   static func scope(of route: Route) -> AddressScope {
-    let target = route.target
-    guard route.proxy == nil else { return target.presumedAddress.map(contain) == true ? .private : .public }
-    let count = target.addresses.all.count(where: contain)
-    return count == 0 ? .public : count == target.addresses.all.count ? .private : .mixed
+    let addresses = route.targetAddresses
+    let count = addresses.count(where: contain)
+    return count == 0 ? .public : count == addresses.count ? .private : .mixed
   }
 }
 
@@ -36,6 +35,8 @@ enum PrivateAddresses {
 package final class AddressLog: @unchecked Sendable {
   /// Whether every hop so far had only private addresses; false before the first hop.
   package private(set) var isPrivate = false
+  /// Whether the latest hop had only addresses in the local ranges of `TargetRules`.
+  package private(set) var isLocal = false
   /// Whether a hop was refused because its address is private.
   package private(set) var hasRefusal = false
   private var hasPublicHop = false
@@ -45,11 +46,15 @@ package final class AddressLog: @unchecked Sendable {
   package func recordRefusal() { hasRefusal = true }
 
   /// Records a response that came from this machine without a connection.
-  package func recordLocalResponse() { isPrivate = !hasPublicHop }
+  package func recordLocalResponse() {
+    isPrivate = !hasPublicHop
+    isLocal = true
+  }
 
   func record(_ route: Route) {
     hasPublicHop = hasPublicHop || PrivateAddresses.scope(of: route) != .private
     isPrivate = !hasPublicHop
+    isLocal = route.isTarget(onlyAt: TargetRules.isLocal)
   }
 }
 

@@ -1,7 +1,8 @@
 package import Loop
 
 /// The SSRF guard shared by the HTTP clients of a process. It enforces `TargetRules`, and keeps redirects from leading
-/// inward: to a member of the cluster, or from another machine to a local address.
+/// inward: to a member of the cluster, or from another machine to a local address. A member that it does not know
+/// refuses the request itself (`RedirectMark`).
 package final class TargetGuard: Sendable {
   private let rules: TargetRules
   /// The members' listen addresses, in canonical form. The event loop that tracks cluster membership writes them, and
@@ -54,19 +55,27 @@ package final class TargetGuard: Sendable {
   /// Returns the reason why the latest of `redirects` may not lead to `host` at `address`, or nil if it may.
   func denial(ofRedirectTo host: String, at address: SocketAddress, after redirects: RedirectTrail) -> String? {
     guard !redirects.isEmpty, !rules.allows(host, at: address) else { return nil }
-    let cause: String
-    if isMember(address) {
-      // A standby redirects to the active coordinator.
-      if redirects.source.map(isMember) == true { return nil }
-      cause = "a redirect may not lead to a member of the cluster"
-    } else {
-      // A local application may send its client to a public login, which sends it back.
-      guard TargetRules.isLocal(address), redirects.source.map(TargetRules.isLocal) != true,
-        !redirects.hasVisited(address)
-      else { return nil }
-      cause = "a redirect from another address may not lead to a loopback, link-local or cloud metadata address"
-    }
-    return "\(cause); to allow it, start the node, or a job without a cluster, with --allow-target \(host)"
+    // A standby redirects to the active coordinator.
+    if isMember(address) { return redirects.source.map(isMember) == true ? nil : Self.denial(ofRedirectToMember: host) }
+    // A local application may send its client to a public login, which sends it back.
+    guard TargetRules.isLocal(address), redirects.source.map(TargetRules.isLocal) != true,
+      !redirects.hasVisited(address)
+    else { return nil }
+    return "a redirect from another address may not lead to a loopback, link-local or cloud metadata address; "
+      + Self.remedy(host)
+  }
+
+  /// Whether an allow rule lets any redirect lead to the route's target.
+  func exempts(_ route: Route) -> Bool {
+    rules.allows(route.target.host) || route.isTarget { rules.allows(route.target.host, at: $0) }
+  }
+
+  static func denial(ofRedirectToMember host: String) -> String {
+    "a redirect may not lead to a member of a cluster; \(remedy(host))"
+  }
+
+  private static func remedy(_ host: String) -> String {
+    "to allow it, start the node, or a job without a cluster, with --allow-target \(host)"
   }
 
   private func isMember(_ address: SocketAddress) -> Bool { members.withLock { $0.contains(address.canonical) } }
@@ -85,6 +94,16 @@ struct RedirectTrail {
   func hasVisited(_ address: SocketAddress) -> Bool { addresses.contains { $0?.canonical == address.canonical } }
 }
 
+/// The kind of server whose redirect a new request follows, as a crawl's task does.
+package enum RedirectSource: Sendable {
+  /// A server in the local ranges of `TargetRules`.
+  case local
+  case remote
+
+  /// Its entry in a `RedirectTrail`. No member has port 0.
+  var address: SocketAddress? { self == .local ? .loopback(port: 0) : nil }
+}
+
 extension SocketAddress {
   /// One form for all the addresses that lead to this machine's loopback interface, such as `::1` and `0.0.0.0`.
   fileprivate var canonical: SocketAddress { isLoopback || isUnspecified ? .loopback(port: port) : self }
@@ -98,5 +117,18 @@ extension Origin {
   /// counts as loopback.
   var presumedAddress: SocketAddress? {
     literalAddress ?? (TargetRules.isLocal(host: host) ? .loopback(port: port) : nil)
+  }
+}
+
+extension Route {
+  /// The addresses of the host in the request's URL, as far as they are known.
+  var targetAddresses: [SocketAddress] {
+    proxy == nil ? target.addresses.all : target.presumedAddress.map { [$0] } ?? []
+  }
+
+  /// Whether the target has known addresses, and all of them satisfy `predicate`.
+  func isTarget(onlyAt predicate: (SocketAddress) -> Bool) -> Bool {
+    let addresses = targetAddresses
+    return !addresses.isEmpty && addresses.allSatisfy(predicate)
   }
 }

@@ -51,8 +51,10 @@ package struct TargetRules: Sendable, Equatable {
 
   /// Returns whether an allow rule names the host or its address.
   func allows(_ host: String, at address: SocketAddress) -> Bool {
-    allowed.contains { $0.matches(address.effectiveAddress) || $0.matches(host.withoutTrailingDot) }
+    allows(host) || allowed.contains { $0.matches(address.effectiveAddress) }
   }
+
+  func allows(_ host: String) -> Bool { allowed.contains { $0.matches(host.withoutTrailingDot) } }
 
   /// Returns the reason why `host` must not be reached at `address`, or nil if it may.
   ///
@@ -64,7 +66,7 @@ package struct TargetRules: Sendable, Equatable {
     let original = address
     let address = address.effectiveAddress
     if allowed.contains(where: { $0.matches(address) }) { return nil }
-    if !allowed.contains(where: { $0.matches(host) }) {
+    if !allows(host) {
       let rule = denied.first { $0.matches(address) || $0.matches(original) || $0.matches(host) }
       if let rule { return Self.denialMessage(rule) }
     }
@@ -83,7 +85,7 @@ package struct TargetRules: Sendable, Equatable {
   /// proxy resolves the name, so that its addresses are unknown.
   func denial(ofUnresolved host: String) -> String? {
     let host = host.withoutTrailingDot
-    if allowed.contains(where: { $0.matches(host) }) { return nil }
+    if allows(host) { return nil }
     if let rule = denied.first(where: { $0.matches(host) }) { return Self.denialMessage(rule) }
     guard deniesLocalTargets, Self.isLocal(host: host) else { return nil }
     return

@@ -22,6 +22,7 @@ struct FollowUps {
   private(set) var redirectCount = 0
   /// The number of Digest challenges replied to since the last redirect.
   private var challengeCount = 0
+  private var mark = RedirectMark()
 
   /// Whether the current response leads to a follow-up request. Such a response is not delivered to the caller.
   var isPending: Bool { pending != nil }
@@ -82,6 +83,7 @@ struct FollowUps {
           + "credentials in the body; if you trust \"\(location)\", use that URL")
     case .request(var next):
       if next.cookies != nil { CookieField.removeOverriddenCookies(&next.headers, setBy: redirect.headers) }
+      mark.update(&next, redirectedFrom: request.url, by: redirect.headers)
       redirectCount += 1
       challengeCount = 0
       return next

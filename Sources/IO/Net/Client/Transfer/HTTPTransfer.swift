@@ -122,6 +122,10 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     if request.method != "GET", let validationError = request.validationError {
       return failSoon(.badRequest, validationError)
     }
+    if let source = request.redirectSource {
+      redirects.append(source.address)
+      request.headers[RedirectMark.fieldName] = RedirectMark.foreign
+    }
     if !client.deferredTimers.add(self, deadline: machine.clock.deadline) { armTimer() }
     handle(.start)
   }
@@ -191,6 +195,9 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     // Cookies are stored from redirect responses too, which is how login pages usually set them.
     request.cookies?.storeCookies(head.headers, from: hop.route.cookieOrigin(request.url))
     if head.status >= 300 {
+      if !redirects.isEmpty, RedirectMark.isRefusal(head) {
+        return fail(.forbidden, TargetGuard.denial(ofRedirectToMember: hop.route.target.host))
+      }
       followUps.inspect(head, of: request)
       if followUps.isRedirect { redirects.append(hop.serverAddress) }
     }
@@ -318,6 +325,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// to admit the hop, which may happen later.
   private func requestAdmission(_ hop: Hop) {
     if let denial = client.denial(of: hop.route, for: self) { return failSoon(.forbidden, denial) }
+    if !redirects.isEmpty, client.configuration.targetGuard.exempts(hop.route) { removeHeader(RedirectMark.fieldName) }
     request.recordAddresses(of: hop.route)
     hop.enter(request.gate)
     handle(!hop.isGated || hop.admit { self.handle(.admitted) } ? .admitted : .blocked)
