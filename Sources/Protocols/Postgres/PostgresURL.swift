@@ -30,6 +30,13 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     case file(String)
   }
 
+  /// A file of certificate revocation lists (CRLs).
+  package struct RevocationFile: Sendable, Equatable {
+    package let path: String
+    /// libpq's default applies only while it exists.
+    package let isDefault: Bool
+  }
+
   /// The hosts to try. The list is never empty.
   package private(set) var hosts: [Host]
   package let user: String
@@ -37,8 +44,8 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
   package let sslMode: SSLMode
   /// The trusted CAs, or nil if the server's certificate is not verified.
   package let rootCertificates: RootCertificates?
-  /// The path of the certificate revocation lists (CRLs). As in libpq, they apply only to CAs from a file.
-  package let revocationFile: String?
+  /// Nil unless the CAs come from a file, as in libpq.
+  package let revocationFile: RevocationFile?
   package let channelBinding: ChannelBinding
   /// The connect timeout per host, or nil if `connect_timeout` is not set to a positive number.
   package let connectTimeout: Duration?
@@ -51,7 +58,7 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
   /// Command-line options for the server, such as `-c search_path=jobs`.
   package var options: String?
   /// The libpq environment variables that are set but that this client ignores.
-  package let ignoredVariables: [String]
+  package private(set) var ignoredVariables: [String]
 
   /// The URL without its password and query parameters.
   package var description: String {
@@ -69,7 +76,7 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
   /// - Parameters:
   ///   - environment: the environment variables. libpq's variables, such as `PGPASSWORD`, supply defaults for
   ///     parameters that the URL omits.
-  ///   - fileExists: finds libpq's defaults for `sslrootcert` and `sslcrl`, which apply only if they exist.
+  ///   - fileExists: finds libpq's default for `sslrootcert`, which applies only if it exists.
   package init(
     _ text: String, environment: [String: String], fileExists: (String) -> Bool = { _ in false }
   ) throws(Invalid) {
@@ -86,17 +93,19 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     ignoredVariables = ConnectionKeywords.ignoredVariables(in: environment)
     applicationName = keywords["application_name"] ?? "ignareo"
     channelBinding = try Self.choice("channel_binding", in: keywords) ?? .prefer
-    func defaultFile(_ name: String) -> String? {
-      environment["HOME"].map { "\($0)/.postgresql/\(name)" }.flatMap { fileExists($0) ? $0 : nil }
-    }
-    (sslMode, rootCertificates) = try Self.tls(keywords, defaultRoot: defaultFile("root.crt"))
+    let directory = environment["HOME"].map { "\($0)/.postgresql" }
+    let defaultRoot = directory.map { "\($0)/root.crt" }.flatMap { fileExists($0) ? $0 : nil }
+    (sslMode, rootCertificates) = try Self.tls(keywords, defaultRoot: defaultRoot)
     if case .file = rootCertificates {
-      revocationFile = keywords["sslcrl"] ?? defaultFile("root.crl")
+      revocationFile =
+        keywords["sslcrl"].map { RevocationFile(path: $0, isDefault: false) }
+        ?? directory.map { RevocationFile(path: "\($0)/root.crl", isDefault: true) }
     } else {
-      guard keywords["sslcrl"] == nil || sslMode == .disable else {
-        throw Invalid(text: "sslcrl (PGSSLCRL) needs a CA; add sslrootcert=FILE")
-      }
       revocationFile = nil
+      if let path = keywords["sslcrl"] {
+        guard path == environment["PGSSLCRL"] else { throw Invalid(text: "sslcrl needs TLS with sslrootcert=FILE") }
+        ignoredVariables.append("PGSSLCRL")
+      }
     }
     if channelBinding == .require, sslMode == .disable {
       throw Invalid(text: "channel_binding=require needs TLS; remove sslmode=disable")

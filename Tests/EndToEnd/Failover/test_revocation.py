@@ -48,7 +48,6 @@ def server():
 
 def test_a_revoked_server_is_refused_without_a_restart(group, server, name):
     shell(AUTHORITIES)
-    shell(REVOCATION_LISTS)
     identity = pathlib.Path(shutil.copy("server.pem", server.directory / "data"))
     identity.chmod(0o600)
     shutil.chown(identity, server.directory.owner())
@@ -72,6 +71,7 @@ def test_a_revoked_server_is_refused_without_a_restart(group, server, name):
     server.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'ignareo'")
     wait_until(lambda: "revoked" in active.call("/readyz").text, "the certificate is refused")
     shell(REVOCATION_LISTS)
+    assert psql_connects()
     active.wait_until_active()
 
     pathlib.Path(".postgresql/root.crl").write_text("no list")

@@ -75,18 +75,17 @@ import Testing
     #expect(try roots("sslmode=disable") == nil && roots("sslmode=require", home: "/other") == nil)
   }
 
-  @Test("an existing ~/.postgresql/root.crl is the default of sslcrl, which needs a CA file")
+  @Test("~/.postgresql/root.crl is the default of sslcrl, which needs a CA file")
   func revocationFile() throws {
-    func file(_ query: String, home: String = "/h") throws -> String? {
-      try PostgresURL("postgres://u@h?\(query)", environment: ["HOME": home]) { $0 == "/h/.postgresql/root.crl" }
-        .revocationFile
+    func file(_ query: String) throws -> String? {
+      try PostgresURL("postgres://u@h?\(query)", environment: ["HOME": "/h"]).revocationFile
+        .map { "\($0.path) \($0.isDefault)" }
     }
-    #expect(try file("sslrootcert=ca") == "/h/.postgresql/root.crl" && file("sslrootcert=ca&sslcrl=own") == "own")
-    #expect(try file("sslrootcert=ca", home: "/other") == nil)
-    for query in ["", "sslrootcert=system", "sslrootcert=ca&sslcrl=own&sslmode=disable"] {
-      #expect(try file(query) == nil, "\(query)")
-    }
+    #expect(try file("sslrootcert=ca") == "/h/.postgresql/root.crl true")
+    #expect(try file("sslrootcert=ca&sslcrl=own") == "own false")
+    for query in ["", "sslrootcert=system", "sslrootcert=ca&sslmode=disable"] { #expect(try file(query) == nil) }
     #expect(throws: PostgresURL.Invalid.self) { try file("sslmode=verify-full&sslcrl=own") }
+    #expect(try PostgresURL("postgres://u@h", environment: ["PGSSLCRL": "own"]).ignoredVariables == ["PGSSLCRL"])
   }
 
   @Test("a variable that asks for what the client does anyway is not reported as ignored")

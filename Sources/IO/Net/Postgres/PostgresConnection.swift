@@ -93,7 +93,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     }
   }
 
-  /// Rereads the files that change while a client lives: passwords are rotated, and revocation lists expire.
+  /// Rereads the files that change while a client lives: passwords are rotated, and revocation lists are renewed.
   private static func readFiles(of url: PostgresURL, for host: PostgresURL.Host, _ context: TLSContext) -> Settings {
     Result { () throws(PostgresError) in
       (
@@ -158,7 +158,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     }
     // The file may be the default, which the user has never named.
     let file = if case .file(let path) = url.rootCertificates { " (\(path))" } else { "" }
-    let lists = url.revocationFile.map { ", sslcrl (\($0))" } ?? ""
+    let lists = url.revocationFile.map { ", any sslcrl (\($0.path))" } ?? ""
     let hint = failure.certificate == .server ? "; check sslrootcert\(file)\(lists) and the host name in the URL" : ""
     fail(PostgresError(message: "TLS: \(failure.text)\(hint)"), mayDependOnTLS: true)
   }

@@ -1,3 +1,4 @@
+import Loop
 import Postgres
 import TLS
 
@@ -13,13 +14,12 @@ extension TLSContext {
         throw PostgresError(message: "this system has no CA bundle; install ca-certificates, or add sslrootcert=FILE")
       }
     }
+    let lists = url.revocationFile.flatMap { $0.isDefault && (try? FileStatus(at: $0.path)) == nil ? nil : $0.path }
     do throws(TLSFailure) {
       let trustStore = try file.map { file throws(TLSFailure) in
-        try TLSTrustStore(file: file, revocationFile: url.revocationFile)
+        try TLSTrustStore(file: file, revocationFile: lists)
       }
       return try .client(trusting: trustStore, verifiesHostName: url.sslMode == .verifyFull, protocols: ["postgresql"])
-    } catch {
-      throw PostgresError(message: "sslrootcert\(url.revocationFile == nil ? "" : " or sslcrl"): \(error.text)")
-    }
+    } catch { throw PostgresError(message: "\(lists == nil ? "sslrootcert" : "TLS"): \(error.text)") }
   }
 }
