@@ -71,7 +71,7 @@ public struct TaskFailure: Error, Sendable, Equatable {
   public var answer: Answer?
   /// Whether the node's SSRF rules blocked the destination. Results report this as `forbidden_target`, but `code` is
   /// `rejected`, because a new case in `Code` would break users' exhaustive switches.
-  var isForbiddenTarget = false
+  package var isForbiddenTarget = false
   /// Whether an outage of the target host caused the failure while an adaptive (self-adjusting) limit applied to that
   /// host. The coordinator does not count such an attempt against the task's maximum.
   var isExcused = false

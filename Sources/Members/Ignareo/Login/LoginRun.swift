@@ -4,8 +4,7 @@ internal import HTTP
 package import JSON
 package import Loop
 package import Messages
-internal import Net
-internal import Role
+package import Net
 
 /// Runs the login flow (a sequence of HTTP requests) of `--login` in this process. The flow is not submitted to a
 /// cluster, because the cluster would store its cookies as a task result.
@@ -31,11 +30,9 @@ package final class LoginRun: @unchecked Sendable {
   ///   - account: identifies the user, so that the saved files of different users stay separate.
   ///   - checksLanding: whether to request the page on which the login ends a second time. A job that may treat a 404
   ///     as a success needs that page to detect an expired login.
-  ///   - node: the configuration of the embedded node, if any. Its rules on allowed target addresses apply to the
-  ///     login.
   /// - Throws: `TaskFailure` with its secrets masked, or `CancellationError`.
   package func run(
-    _ task: JSONValue, as account: String, secrets: Secrets, checksLanding: Bool, like node: NodeConfiguration?
+    _ task: JSONValue, as account: String, secrets: Secrets, checksLanding: Bool, targets: TargetRules
   ) async throws
     -> Outcome
   {
@@ -45,7 +42,7 @@ package final class LoginRun: @unchecked Sendable {
     types.add(FlowTask.type(purpose: .login(checksLanding: checksLanding)) { [self] in session = $0 })
     task.forEachMember { fields.parseMember($0, $1) }
     let checkedTask = try CheckedTask(fields, bytes: task.bytes.count, types: types, secrets: ShardSecrets(secrets))
-    if let rules = node?.cluster.targets { http.targetGuard = TargetGuard(rules) }
+    http.targetGuard = TargetGuard(targets)
     let log = Log(level: .error, format: .text)
     let runner = LoopRunner(loop: loop, types: types, log: log, http: http)
     defer { runner.close() }

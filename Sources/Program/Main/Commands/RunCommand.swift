@@ -76,7 +76,7 @@ extension RunPlan {
             cache?.isOffline == true
             ? login.withoutSession
             : try await login.logIn(
-              needsSessionCheckPage: needsSessionCheckPage, on: client.loop, like: node, warnings: &warnings)
+              needsSessionCheckPage: needsSessionCheckPage, on: client.loop, warnings: &warnings)
           plan.submit.options.secrets = try login.secrets(with: cookies, for: reader.tasks, used: reader.usedSecrets)
         }
         return try await JobRun(plan, reader.tasks, inputName: input.name, warnings, client, to: output).run()

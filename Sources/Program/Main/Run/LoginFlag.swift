@@ -8,6 +8,8 @@ import JSON
 import Job
 import Loop
 import Messages
+import Net
+import Role
 import Tables
 
 extension AnyFlag {
@@ -38,6 +40,8 @@ struct LoginFlag: Sendable {
   private let ignoresLoginPageCheck: Bool
   /// The secrets that the user passed, such as the password.
   private let secrets: Secrets
+  /// The login runs in this process, also for a job on a cluster, so it needs target rules of its own.
+  private var targets = TargetRules()
   /// The text of `--template`, or a crawl's task. A cookie value that the user wrote into it is not masked as a secret,
   /// unless it looks like a credential. Jobs from earlier releases rely on that.
   private let template: ArraySlice<UInt8>
@@ -65,6 +69,8 @@ struct LoginFlag: Sendable {
     ignoresLoginPageCheck = submit.request.ignoredChecks.has(.loginPage)
     template =
       (submit.output.isCrawl ? submit.source.task?.bytes : nil) ?? ArraySlice((flags.text(.template) ?? "").utf8)
+    targets.allowed = try flags[.allowTarget]
+    if !flags.has(.coordinator) { targets.denied = try flags[.denyTarget] }
   }
 
   /// Parses the `--login` file, which must hold exactly one flow: as a task, or in an array or a batch document.
@@ -127,13 +133,10 @@ struct LoginFlag: Sendable {
 
   /// Runs the login flow and returns its cookies.
   ///
-  /// - Parameters:
-  ///   - needsSessionCheckPage: true if the job may count a 404 as a success. Such a job cannot notice a lost login
-  ///     from its own responses, so it needs a page that is known to work while logged in (the landing page).
-  ///   - node: the embedded node's configuration, if any, whose rules on allowed target addresses also apply to the
-  ///     login.
+  /// - Parameter needsSessionCheckPage: true if the job may count a 404 as a success. Such a job cannot notice a lost
+  ///   login from its own responses, so it needs a page that is known to work while logged in (the landing page).
   func logIn(
-    needsSessionCheckPage: Bool, on loop: EventLoop, like node: NodeConfiguration?,
+    needsSessionCheckPage: Bool, on loop: EventLoop,
     warnings allWarnings: inout WarningCounts
   )
     async throws(Failure)
@@ -147,12 +150,18 @@ struct LoginFlag: Sendable {
     let outcome: LoginRun.Outcome
     do {
       outcome = try await LoginRun(on: loop).run(
-        task, as: account, secrets: secrets, checksLanding: needsSessionCheckPage && !ignoresLoginPageCheck, like: node)
+        task, as: account, secrets: secrets, checksLanding: needsSessionCheckPage && !ignoresLoginPageCheck,
+        targets: targets)
     } catch let error
       as TaskFailure
     {
-      let hint = "; if only the page after the login is missing, post the form's hidden fields too, such as next"
-      throw failure(RedactedTask(task).redactor.text(error.message) + (error.answer?.status == 404 ? hint : ""))
+      var message = RedactedTask(task).redactor.text(error.message)
+      if error.isForbiddenTarget {
+        message += "; the login runs in this command, so pass the flag to it"
+      } else if error.answer?.status == 404 {
+        message += "; if only the page after the login is missing, post the form's hidden fields too, such as next"
+      }
+      throw failure(message)
     } catch { throw Failure("interrupted during the login; the job did not start", status: .interrupted) }
     let login = outcome.cookies
     var warnings = outcome.warnings

@@ -6,6 +6,7 @@ import JSON
 import Job
 import Loop
 import Messages
+import Role
 import Tables
 
 extension AnyFlag {
@@ -56,7 +57,9 @@ struct RunPlan: Sendable {
       try flags.refuse(onCommandLine: [.detach, .schedule, .open, .resultsTo, .secure, .ca], reason)
     } else {
       let reason = "configures the embedded node; on a cluster, pass it to `ignareo node`"
-      try flags.refuse(onCommandLine: NodeConfiguration.tuningDeclarations, reason)
+      // A login runs in this process in any case.
+      let unused = NodeConfiguration.tuningDeclarations.filter { $0 !== AnyFlag.allowTarget || !flags.has(.login) }
+      try flags.refuse(onCommandLine: unused, reason)
     }
     if flags.has(.events) {
       try flags.refuse([.json, .detach], "does not apply to a job whose results a program reads")
