@@ -1,3 +1,4 @@
+package import HTTP
 package import JSON
 package import Messages
 
@@ -54,9 +55,8 @@ package struct CrawlStep: Equatable, Sendable {
   /// For a sitemap, or a link that is checked at an external site: whether a site with a public address has led to it.
   /// If so, it may not lead to a private address (SSRF protection).
   package internal(set) var isOfPublicSite = false
-  /// For a redirect's target outside the crawl's sites: whether the redirect came from an address that is not local. If
-  /// so, it may not lead to a local one.
-  package internal(set) var isRedirectedByRemote = false
+  /// Set if a redirect from another server has led to this URL, and it is outside the crawl's sites.
+  package internal(set) var redirectSource: RedirectSource?
   /// For a day page of a suspected endless calendar: the link to a further month that was not followed. It is followed
   /// after all if this page has content.
   var withheldLink: CrawlURL?
@@ -107,7 +107,7 @@ package struct CrawlStep: Equatable, Sendable {
     previousURL = Int(numbers[7])
     calendar = CalendarChain(length: Int(numbers[8]), lastChangeYear: Int(numbers[9]), digests: numbers[10])
     isOfPublicSite = numbers[11] & 1 != 0
-    isRedirectedByRemote = numbers[11] & 2 != 0
+    redirectSource = RedirectSource(rawValue: UInt8(truncatingIfNeeded: numbers[11] >> 1))
     withheldLink = withheld
     exhaustedQuota = Int(numbers[12])
     self.site = site
@@ -143,9 +143,10 @@ package struct CrawlStep: Equatable, Sendable {
   static func shortHash(_ key: OnceKey) -> Int { Int(key.hash >> 32) }
 
   func write(_ revision: CrawlRevision, into writer: inout JSONWriter) {
+    let provenance = Int(redirectSource?.rawValue ?? 0) << 1 | (isOfPublicSite ? 1 : 0)
     let numbers = SIMD16<Int>(
       crawl, depth, redirects, run, digest, firstKey, firstURL, previousURL, calendar.length, calendar.lastChangeYear,
-      Int(calendar.digests), (isOfPublicSite ? 1 : 0) | (isRedirectedByRemote ? 2 : 0), exhaustedQuota, 0, 0, 0)
+      Int(calendar.digests), provenance, exhaustedQuota, 0, 0, 0)
     var count = revision == .first ? Self.firstRevisionCount : Self.numberCount
     while count > 2, numbers[count - 1] == 0 { count -= 1 }
     writer.array { list in

@@ -1,5 +1,5 @@
 package import HTML
-import HTTP
+package import HTTP
 import JSON
 package import Messages
 
@@ -17,8 +17,6 @@ package struct LinkFilter: Sendable {
   package private(set) var children: CrawlChildren
   /// Whether the response came from a public address. If so, its links to other sites may not lead to private ones.
   package var isAtPublicAddress = true
-  /// Whether the response came from an address that is known to be neither loopback, link-local nor cloud metadata.
-  package var isAtRemoteAddress = false
   /// The choices that this task has received, from which `childMark` is built.
   package var choices: [LocaleChoice] = []
   /// Whether the task has a `ChoiceMark`, which its children inherit.
@@ -194,12 +192,17 @@ package struct LinkFilter: Sendable {
   /// Adds a task for the target of a redirect. The target replaces this task's URL, so it keeps the depth and the
   /// referrer.
   ///
+  /// - Parameter source: nil if the target is to be judged like a link.
   /// - Returns: why the target is not crawled, if it is not.
   @discardableResult
-  package mutating func redirect(to target: CrawlURL) -> SkipReason? {
+  package mutating func redirect(to target: CrawlURL, from source: RedirectSource? = nil) -> SkipReason? {
     let shortHash = CrawlStep.shortHash
     var next = step.redirected(from: url)
-    next.isRedirectedByRemote = isAtRemoteAddress && plan.site(of: target) == nil
+    if plan.site(of: target) != nil {
+      next.redirectSource = nil
+    } else if let own = ParsedURL(url.bytes), ParsedURL(target.bytes).map(own.staysAtServer) != true {
+      next.redirectSource = source
+    }
     var link = resolver.link(to: target)
     let ownLink = resolver.link(to: url)
     if step.redirects == 0 {

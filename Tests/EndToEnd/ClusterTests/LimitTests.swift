@@ -40,6 +40,8 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
     return "http://\(server.localAddress)/moved"
   }
 
+  func accepts(redirectMark: String) -> Bool { true }
+
   func handle(_ exchange: HTTPExchange) {
     guard exchange.request.path == "/" else { return exchange.respond(status: 301, headers: ["Location": url]) }
     arrivals.append(MonotonicClock.now)

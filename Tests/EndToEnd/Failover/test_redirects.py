@@ -17,3 +17,11 @@ def test_only_a_standby_may_redirect_a_task_to_a_coordinator(group):
         codes = [row.get("error", {}).get("code") for row in sorted(rows, key=lambda row: row["index"])]
         assert codes == [None, None, "forbidden_target", "forbidden_target"]
     assert len(active.call("/batches").json["batches"]) == 5
+
+
+def test_a_crawl_follows_a_standbys_redirect(group):
+    active, standby = group.coordinator("a"), group.coordinator("b")
+    standby.wait_until_standby()
+    site = Site(lambda request: (200, f"<a href=http://{standby.http}/nodes></a>", {"Content-Type": "text/html"}))
+    rows = results(ignareo("crawl", site.url, "--check-external", "--ignore-robots", "-o", "-").stdout)
+    assert [row["value"]["status"] for row in rows if row["id"] == f"http://{active.http}/nodes"] == [200]

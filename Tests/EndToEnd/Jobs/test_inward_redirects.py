@@ -1,6 +1,8 @@
 """A site's redirect leads neither to a member nor, from another address, to this machine."""
 
+import json
 import pathlib
+import re
 import subprocess
 import sys
 import uuid
@@ -57,16 +59,26 @@ def test_a_member_refuses_the_redirect_of_a_job_that_does_not_know_it(cluster):
     members = cluster()
     site = Site(lambda request: (307, "", {"Location": request.path[1:], "Ignareo-Redirect": str(uuid.uuid4())}))
     members.call("/queues/next", {}, method="PUT")
-    addition = post(f"{site.url}/{members.url}/queues/next/tasks", json=[{"task": "echo"}])
+    by_name = members.url.replace("127.0.0.1", "localhost")
+    addition = post(f"{site.url}/{by_name}/queues/next/tasks", json=[{"task": "echo"}])
     drain = post(f"{site.url}/http://{members.nodes[0]}/drain")
     refused = results(ignareo("run", write("tasks.ndjson", [addition, drain]), "-o", "-").stdout)
     errors = [result["error"] for result in refused]
     assert [(error["code"], error["may_have_executed"]) for error in errors] == [("forbidden_target", True)] * 2
-    assert all("--allow-target 127.0.0.1" in error["message"] for error in errors)
+    assert all("--allow-target" in error["message"] for error in errors)
     assert (len(site.requests), "draining" in pathlib.Path("log").read_text()) == (2, False)
 
     allowed = ignareo("run", write("addition.ndjson", [addition]), "-o", "-", "--allow-target", "127.0.0.1")
     assert [result["value"]["status"] for result in results(allowed.stdout)] == [202]
+
+
+def test_a_login_for_a_cluster_takes_the_flag_that_its_refusal_names(cluster):
+    members = cluster()
+    site = Site(lambda request: (302, "", {"Location": f"{members.url}/status", "Set-Cookie": "session=abcdef123456"}))
+    write("login.json", [json.dumps({"task": "flow", "args": {"steps": [{"get": site.url}]}})])
+    job = ["run", f"{members.url}/healthz", "--login", "login.json", "--coordinator", members.url, "-o", "-"]
+    assert re.search("--allow-target 127.0.0.1 .* the login runs in this command", ignareo(*job).stderr)
+    assert [row["status"] for row in results(ignareo(*job, "--allow-target", "127.0.0.1").stdout)] == ["ok"]
 
 
 def test_a_crawl_follows_no_redirect_to_a_member(cluster):
@@ -74,7 +86,7 @@ def test_a_crawl_follows_no_redirect_to_a_member(cluster):
     page = (200, "<a href=/out></a>", {"Content-Type": "text/html"})
     site = Site(lambda request: page if request.path == "/" else (302, "", {"Location": target}))
     rows = results(ignareo("crawl", site.url, "--check-external", "--ignore-robots", "-o", "-").stdout)
-    assert [row["error"]["code"] for row in rows if row["id"] == target] == ["forbidden_target"]
+    assert [(row["id"], row["error"]["code"]) for row in rows if "error" in row] == [(target, "forbidden_target")]
 
 
 @pytest.fixture

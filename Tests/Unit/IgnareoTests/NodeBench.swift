@@ -132,6 +132,8 @@ final class Website: HTTPHandler, @unchecked Sendable {
   func url(_ path: String = "/") -> String { "http://\(authority)\(path)" }
   func close() { server.close() }
 
+  func accepts(redirectMark: String) -> Bool { true }
+
   func handle(_ exchange: HTTPExchange) {
     requests.append("\(exchange.request.method) \(exchange.request.target)")
     exchange.onAbort { [self] in aborted += 1 }

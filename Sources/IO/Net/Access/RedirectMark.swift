@@ -1,7 +1,7 @@
 import HTTP
 
-/// The header field that a request carries while redirects have led it away from its own origin. A member refuses such
-/// a request, which protects it from clients that do not know the members' addresses, such as a job without a cluster.
+/// The header field that a request carries while redirects have led it away from its first server. A member refuses
+/// such a request, which protects it from clients that do not know its address, such as a job without a cluster.
 ///
 /// A standby's redirect has this field too, with the journal's ID, and the client copies that value. The active
 /// coordinator accepts it, because a site cannot guess it.
@@ -18,14 +18,18 @@ package struct RedirectMark {
   mutating func update(_ request: inout HTTPClientRequest, redirectedFrom source: String, by headers: HTTPHeaders) {
     let firstURL = firstURL ?? source
     self.firstURL = firstURL
-    // A member may be behind a proxy that redirects to `https`, or to a login and back.
-    guard !Redirect.keepsCredentials(from: source, to: request.url) else { return }
-    guard !Redirect.keepsCredentials(from: firstURL, to: request.url) else {
-      return request.headers.remove(Self.fieldName)
+    let target = Self.parse(request.url)
+    func isAtTarget(_ url: String) -> Bool {
+      target.flatMap { Self.parse(url)?.staysAtServer(redirectingTo: $0) } == true
     }
+    // A member may be behind a proxy that redirects to `https`, or to a login and back.
+    if isAtTarget(source) { return }
+    if isAtTarget(firstURL) { return request.headers.remove(Self.fieldName) }
     // Only a UUID is copied, so that a site cannot choose a value that libcurl or a proxy would drop.
     request.headers[Self.fieldName] = headers[Self.fieldName].flatMap { Self.isUUID($0) ? $0 : nil } ?? Self.foreign
   }
+
+  private static func parse(_ url: String) -> ParsedURL? { try? ParsedURL(request: Array(url.utf8)) }
 
   private static func isUUID(_ text: String) -> Bool {
     text.utf8.count == 36 && text.utf8.allSatisfy("0123456789abcdef-".utf8.contains)

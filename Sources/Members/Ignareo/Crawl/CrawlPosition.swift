@@ -29,7 +29,7 @@ struct CrawlPosition: Sendable {
   private var robots: RobotsFetch?
   /// Whether the crawl is logged in, which means that its requests use credentials or a secret.
   private let hasCredentials: Bool
-  /// Records whether the request went to a private address. Nil if the task cannot lead outside the crawl's sites.
+  /// Records what kind of address the request went to. Nil if the task cannot lead outside the crawl's sites.
   private let addresses: AddressLog?
 
   /// Returns nil if the crawl's rules have changed since the task was added, and forbid its URL.
@@ -183,9 +183,7 @@ struct CrawlPosition: Sendable {
     if isAtOtherSite { plan.request.expected = .all }
     let pipeline = FetchPipeline(plan, context)
     pipeline.fetcher.addressLog = addresses
-    if step.redirects > 0, crawl.site(of: url) == nil {
-      pipeline.fetcher.redirectSource = step.isRedirectedByRemote ? .remote : .local
-    }
+    pipeline.fetcher.redirectSource = step.redirectSource
     // Saved files get one directory per host if the crawl has several sites.
     pipeline.placement.layout = crawl.row != nil || crawl.sites.count - crawl.aliasCount > 1 ? .hostTree : .tree
     switch step.kind {
@@ -211,7 +209,6 @@ struct CrawlPosition: Sendable {
   func filter(for page: Page, steps: Int) -> LinkFilter {
     var filter = LinkFilter(crawl, at: url, step: step, masks: page.masks, steps: steps)
     filter.isAtPublicAddress = addresses?.isPrivate != true
-    filter.isAtRemoteAddress = addresses?.isLocal == false
     filter.choices = cookies?.choicesForChildren ?? []
     filter.isMarked = cookies?.isMarked == true
     if let storedPages {
@@ -231,8 +228,11 @@ struct CrawlPosition: Sendable {
     let parsed = ParsedURL(location, base: ParsedURL(url.text)).map { crawl.options.preview?.target(of: $0) ?? $0 }
     let target = parsed.flatMap { CrawlURL($0) }
     var filter = filter(for: page, steps: .max)
+    // A standby's redirect counts as a link. A site gains nothing by posing as one, since it can link to any URL.
+    let source: RedirectSource? =
+      head.headers.contains(RedirectMark.fieldName) ? nil : addresses.map { $0.isLocal ? .local : .remote }
     // Why the target is not followed, or nil if it is.
-    let skipReason = target.map { filter.redirect(to: $0) } ?? .scope
+    let skipReason = target.map { filter.redirect(to: $0, from: source) } ?? .scope
     let text = target?.text ?? head.headers.texts("location")[0]
     output.add(filter.children)
     // A link check validates `#fragment` links, so its record of this page (`evidence`) notes whether the redirect has

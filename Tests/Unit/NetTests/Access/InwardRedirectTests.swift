@@ -121,9 +121,11 @@ import Testing
     return request.headers[RedirectMark.fieldName]
   }
 
-  @Test("a request is marked while redirects have led it away from its own origin")
+  @Test("a request is marked while redirects have led it away from its first server")
   func marked() {
-    for chain in ["http://a/ http://b/", "http://a/ http://a:1/", "http://a/ http://b/ https://b/"] {
+    for chain in [
+      "http://a/ http://b/", "http://a/ http://a:1/", "http://a/ https://a:1/", "http://a/ http://b/ https://b/",
+    ] {
       #expect(mark(chain) == "foreign", "\(chain)")
     }
     for chain in ["http://a/ http://a/x", "http://a/ https://a/", "https://a/ https://login/ https://a/x"] {

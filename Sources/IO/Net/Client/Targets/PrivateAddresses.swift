@@ -54,7 +54,7 @@ package final class AddressLog: @unchecked Sendable {
   func record(_ route: Route) {
     hasPublicHop = hasPublicHop || PrivateAddresses.scope(of: route) != .private
     isPrivate = !hasPublicHop
-    isLocal = route.isTarget(onlyAt: TargetRules.isLocal)
+    isLocal = route.hasOnlyTargets(where: TargetRules.isLocal)
   }
 }
 

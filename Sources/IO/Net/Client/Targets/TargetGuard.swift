@@ -1,3 +1,4 @@
+import HTTP
 package import Loop
 
 /// The SSRF guard shared by the HTTP clients of a process. It enforces `TargetRules`, and keeps redirects from leading
@@ -67,7 +68,10 @@ package final class TargetGuard: Sendable {
 
   /// Whether an allow rule lets any redirect lead to the route's target.
   func exempts(_ route: Route) -> Bool {
-    rules.allows(route.target.host) || route.isTarget { rules.allows(route.target.host, at: $0) }
+    let host = route.target.host
+    // A rule for 127.0.0.1 suffices for `localhost`, which has the address `::1` too.
+    return rules.allows(host)
+      || route.hasOnlyTargets { rules.allows(host, at: $0) || rules.allows(host, at: $0.canonical) }
   }
 
   static func denial(ofRedirectToMember host: String) -> String {
@@ -91,17 +95,9 @@ struct RedirectTrail {
   var source: SocketAddress? { addresses.last ?? nil }
 
   mutating func append(_ address: SocketAddress?) { addresses.append(address) }
+  /// Records a redirect that an earlier request has received. No member has port 0.
+  mutating func append(earlier source: RedirectSource) { append(source == .local ? .loopback(port: 0) : nil) }
   func hasVisited(_ address: SocketAddress) -> Bool { addresses.contains { $0?.canonical == address.canonical } }
-}
-
-/// The kind of server whose redirect a new request follows, as a crawl's task does.
-package enum RedirectSource: Sendable {
-  /// A server in the local ranges of `TargetRules`.
-  case local
-  case remote
-
-  /// Its entry in a `RedirectTrail`. No member has port 0.
-  var address: SocketAddress? { self == .local ? .loopback(port: 0) : nil }
 }
 
 extension SocketAddress {
@@ -127,7 +123,7 @@ extension Route {
   }
 
   /// Whether the target has known addresses, and all of them satisfy `predicate`.
-  func isTarget(onlyAt predicate: (SocketAddress) -> Bool) -> Bool {
+  func hasOnlyTargets(where predicate: (SocketAddress) -> Bool) -> Bool {
     let addresses = targetAddresses
     return !addresses.isEmpty && addresses.allSatisfy(predicate)
   }

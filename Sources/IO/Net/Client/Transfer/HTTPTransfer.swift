@@ -123,7 +123,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
       return failSoon(.badRequest, validationError)
     }
     if let source = request.redirectSource {
-      redirects.append(source.address)
+      redirects.append(earlier: source)
       request.headers[RedirectMark.fieldName] = RedirectMark.foreign
     }
     if !client.deferredTimers.add(self, deadline: machine.clock.deadline) { armTimer() }
