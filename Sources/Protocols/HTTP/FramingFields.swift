@@ -50,9 +50,23 @@ struct FramingFields {
   private mutating func addConnection(_ span: Span<UInt8>, _ value: Range<Int>) {
     var members = ListMemberIterator(value)
     while let option = members.next(in: span) {
-      if span.equals("close", in: option) { hasConnectionClose = true }
-      if span.equals("keep-alive", in: option) { hasConnectionKeepAlive = true }
+      if span.equals("keep-alive", in: option) {
+        hasConnectionKeepAlive = true
+      } else if Self.mentionsClose(span, option) {
+        hasConnectionClose = true
+      }
     }
+  }
+
+  /// Whether any token of the option is `close`. A malformed option such as `close foo` counts, because a proxy may
+  /// read it so, and would then not have checked a request that follows.
+  private static func mentionsClose(_ span: Span<UInt8>, _ option: Range<Int>) -> Bool {
+    var start = option.lowerBound
+    for offset in option where !Octet.isToken(span[offset]) {
+      if span.equals("close", in: start..<offset) { return true }
+      start = offset + 1
+    }
+    return span.equals("close", in: start..<option.upperBound)
   }
 
   private mutating func addLength(_ span: Span<UInt8>, _ value: Range<Int>) throws(HTTPError) {

@@ -42,6 +42,8 @@ struct RequestParserTests {
       ("HTTP/1.1", "", true), ("HTTP/1.1", "Connection: close", false), ("HTTP/1.1", "Connection: Keep-Alive", true),
       ("HTTP/1.1", "connection: upgrade, CLOSE", false), ("HTTP/1.1", "Connection: closer", true),
       ("HTTP/1.0", "", false), ("HTTP/1.0", "Connection: keep-alive", true),
+      ("HTTP/1.1", "Connection: close foo", false), ("HTTP/1.1", "Connection: keep-alive\tclose", false),
+      ("HTTP/1.1", "Connection: x-close foo", true), ("HTTP/1.0", "Connection: keep-alive foo", false),
       ("HTTP/1.0", "Connection: keep-alive, close", false), ("HTTP/1.2", "", true),
     ])
   func keepAlive(_ version: String, _ field: String, _ keeps: Bool) throws {
