@@ -10,8 +10,8 @@ package protocol TCPConnectionDelegate: AnyObject {
   /// Called when the send queue has drained to `LoopLimits.lowWatermark`, if the connection was congested (see
   /// `isCongested`) or `requestDrainCallback()` was called.
   func connectionDrained(_ connection: TCPConnection)
-  /// Called at most once, at EOF (`error` is nil) or when the connection fails. After EOF the connection is
-  /// half-closed: writing still works until `close()`.
+  /// Called at EOF (`error` is nil), and when the connection fails, at most once for each. After EOF the connection is
+  /// half-closed: writing still works until `close()`, or until it fails because the peer has closed completely.
   func connection(_ connection: TCPConnection, endedWith error: LoopError?)
 }
 
@@ -44,7 +44,7 @@ package final class TCPConnection: @unchecked Sendable {
   /// Whether EOF and hangups go unreported while no output is pending. Set by `stopReading()` and cleared by
   /// `startReading()`.
   private var ignoresEOF = false
-  private var hasReportedEnd = false
+  private var hasReportedEOF = false
   // Exclusivity checks can be disabled: the closure passed to `write` receives only the byte array, not the connection,
   // so it does not access `sendQueue` reentrantly.
   @exclusivity(unchecked) private var sendQueue = SendQueue()
@@ -223,7 +223,7 @@ package final class TCPConnection: @unchecked Sendable {
 
   /// Whether the peer has sent `close_notify` and the delegate has not been notified yet.
   private var hasUnreportedCloseNotify: Bool {
-    tlsState?.stream.receivedCloseNotify == true && !hasReportedEnd && state == .open
+    tlsState?.stream.receivedCloseNotify == true && !hasReportedEOF && state == .open
   }
 
   private func reportCloseNotify() {
@@ -411,15 +411,14 @@ package final class TCPConnection: @unchecked Sendable {
 
   package var isOpen: Bool { state == .open }
 
-  /// Reports EOF or an error to the delegate, at most once. An error also closes the connection.
+  /// Reports EOF or an error to the delegate. An error also closes the connection, which releases the delegate.
   ///
   /// - Parameter sentErrorResponse: whether a plaintext error response was sent to a peer that does not speak TLS. If
   ///   so, the connection closes gracefully, because RST could make the peer discard that response.
   private func end(with error: LoopError?, sentErrorResponse: Bool = false) {
     let delegate = self.delegate
     if sentErrorResponse { closeAfterFlush() } else if error != nil { close() }
-    guard !hasReportedEnd else { return }
-    hasReportedEnd = true
+    if error == nil, exchange(&hasReportedEOF, with: true) { return }
     delegate?.connection(self, endedWith: error)
   }
 

@@ -49,6 +49,8 @@ package final class HTTPExchange: @unchecked Sendable {
   private var responseState = ResponseState.none
   /// The response body bytes that the handler has written, but that do not yet fit in the connection's write queue.
   private var backlog = ResponseBacklog()
+  /// Nil until the response has a backlog or a reservation, which most never have.
+  private var share: ResponseBudget.Share?
   /// Whether the client sent `Expect: 100-continue` and has not yet been sent the 100 (Continue) response.
   private(set) var awaitsContinue: Bool
   /// Whether the request body is exempt from the body timeout and may stay idle indefinitely.
@@ -143,15 +145,42 @@ package final class HTTPExchange: @unchecked Sendable {
   /// responding.
   package func closeAfterResponse() { mustClose = true }
 
+  /// Waits until the server has memory for `bytes` of this response. Call it before loading them. The reservation lasts
+  /// until the response ends, another one is made, or `endReservation()` is called.
+  ///
+  /// - Parameter completion: receives an error if the wait times out or the client disconnects. It is called
+  ///   immediately if the bytes are few, or fit.
+  package func reserveResponse(bytes: Int, _ completion: @escaping (Problem?) -> Void) {
+    guard bytes > HTTPServerLimits.smallResponseBytes else { return completion(nil) }
+    let problem = Problem(HTTPError(status: 503, reason: "Other clients are still reading large responses; retry."))
+    guard let share = attachedShare else { return completion(problem) }
+    share.reserve(bytes) { [self] isGranted in completion(isGranted && isOpen ? nil : problem) }
+  }
+
+  /// Ends the reservation of a stream that has written the bytes. They still count until they are sent.
+  package func endReservation() { share?.endReservation() }
+
+  private var attachedShare: ResponseBudget.Share? {
+    guard let connection else { return nil }
+    if share == nil { share = ResponseBudget.Share(of: connection.responseBudget) }
+    return share
+  }
+
   /// Sends a complete response, adding `Content-Length` and `Date`.
   package func respond(status: Int, headers: HTTPHeaders = [:], body: [UInt8] = []) {
-    guard canStartResponse() else { return }
-    let isBodiless = status == 204 || status == 304
-    writeHead(status, headers, isBodiless ? .none : .length(body.count))
-    responseState = .streaming(chunked: false)
-    if !isBodiless { write(body) }
+    startResponse(status: status, headers: headers, length: body.count)
+    if Self.hasBody(status) { write(body) }
     finish()
   }
+
+  /// Starts a response whose body follows by `write` and `finish`, and has exactly `length` bytes.
+  package func startResponse(status: Int, headers: HTTPHeaders, length: Int) {
+    guard canStartResponse() else { return }
+    writeHead(status, headers, Self.hasBody(status) ? .length(length) : .none)
+    responseState = .streaming(chunked: false)
+  }
+
+  private static func hasBody(_ status: Int) -> Bool { status != 204 && status != 304 }
 
   package func respond(status: Int = 200, headers: HTTPHeaders = [:], json: [UInt8]) {
     var headers = headers
@@ -161,11 +190,9 @@ package final class HTTPExchange: @unchecked Sendable {
 
   /// Sends a complete JSON response whose body is `parts`, without first copying them into one buffer.
   package func respond(status: Int = 200, headers: HTTPHeaders = [:], json parts: [ArraySlice<UInt8>]) {
-    guard canStartResponse() else { return }
     var headers = headers
     headers.add("Content-Type", "application/json")
-    writeHead(status, headers, .length(parts.reduce(0) { $0 + $1.count }))
-    responseState = .streaming(chunked: false)
+    startResponse(status: status, headers: headers, length: parts.reduce(0) { $0 + $1.count })
     for part in parts { write(part) }
     finish()
   }
@@ -222,6 +249,7 @@ package final class HTTPExchange: @unchecked Sendable {
       return writeToConnection(parts, count: count, isChunked)
     }
     for part in parts where !part.isEmpty { backlog.append(part) }
+    attachedShare?.setUnsent(backlog.byteCount)
     sendBacklog()
   }
 
@@ -244,6 +272,7 @@ package final class HTTPExchange: @unchecked Sendable {
     while let connection, !connection.isCongested, let chunk = backlog.next() {
       writeToConnection([chunk], count: chunk.count, isChunked)
     }
+    if backlog.isEmpty { share?.setUnsent(0) }
   }
 
   /// Ends a streamed response. Bytes that are still queued are sent first.
@@ -320,6 +349,7 @@ package final class HTTPExchange: @unchecked Sendable {
   private func end() {
     guard let connection else { return }
     try? setBufferedBytes(0)
+    share?.release()
     connection.responseCompleted()
     // The exchange releases its connection once both the response and the request body are complete.
     if bodyIsComplete { detachFromConnection() }
@@ -415,9 +445,10 @@ package final class HTTPExchange: @unchecked Sendable {
     }
   }
 
-  /// Detaches the exchange from its connection and releases its share of the memory budget.
+  /// Detaches the exchange from its connection and releases its shares of the memory budgets.
   private func detachFromConnection() {
     try? setBufferedBytes(0)
+    share?.release()
     connection = nil
     backlog = ResponseBacklog()
     abortHandlers = []

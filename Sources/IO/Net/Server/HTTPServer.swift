@@ -52,6 +52,7 @@ package final class HTTPServer: @unchecked Sendable {
   private let lingerSlots: LingerSlots
   /// The number of bytes currently charged to the memory budget (see `reserveMemory`).
   private var bufferedBytes = 0
+  let responseBudget: ResponseBudget
   /// The total number of connections accepted.
   private(set) var acceptedCount = 0
   /// The total number of connections rejected because of a connection limit.
@@ -74,6 +75,7 @@ package final class HTTPServer: @unchecked Sendable {
     configuredHosts = Set((hostNames + [HostName.current].compactMap { $0 }).map { $0.lowercased() })
     allowedHosts = configuredHosts
     lingerSlots = LingerSlots(limit: limits.maxLingeringConnections)
+    responseBudget = ResponseBudget(limit: limits.maxUnsentBytes, timeout: limits.responseWait, on: loop)
     requestCounts = RequestCounts(routes: handler.routes)
     listener = try TCPListener(loop: loop, address: address) { [weak self] connection in
       if let self { accept(connection) } else { connection.close() }

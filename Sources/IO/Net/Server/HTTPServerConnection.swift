@@ -266,6 +266,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   var allowedHosts: Set<String> { server.allowedHosts }
 
+  var responseBudget: ResponseBudget { server.responseBudget }
+
   /// Charges `count` bytes to the memory budget that all connections share, or releases them if `count` is negative.
   func reserveMemory(_ count: Int) throws(HTTPError) { try server.reserveMemory(count) }
 

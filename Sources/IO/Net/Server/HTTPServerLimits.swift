@@ -42,6 +42,14 @@ package struct HTTPServerLimits: Sendable {
   /// The memory budget, across all connections, for request bodies and WebSocket messages that are buffered until they
   /// are complete or processed (503, or close code 1013 for a WebSocket).
   package var maxBufferedBytes = 268_435_456
+  /// The memory budget, across all connections, for responses that are not sent yet (see `ResponseBudget`).
+  package var maxUnsentBytes = 268_435_456
+  /// A response of up to this size never waits for that budget, so slow readers of large values delay no ordinary
+  /// request.
+  package static let smallResponseBytes = 1 << 20
+  /// How long a larger response waits for it (503). That is several times `writeTimeout`, because the responses ahead
+  /// of it may all be to clients that have stopped reading.
+  package var responseWait: Duration = .seconds(300)
   /// The maximum amount of unread request body that the server reads and discards after the handler has responded, so
   /// that the connection can be reused. If more remains, the connection is closed.
   package var maxDiscardedBytes = 262_144
@@ -51,10 +59,14 @@ package struct HTTPServerLimits: Sendable {
   package init() {}
 
   /// Creates the default limits, but lowers `maxBufferedBytes` to a quarter of `memory` if that is less than the
-  /// default. It is never lowered below 64 MiB, so that one request body of the maximum size always fits.
+  /// default. It is never lowered below 64 MiB, so that one request body of the maximum size always fits. Likewise
+  /// lowers `maxUnsentBytes` to an eighth.
   ///
   /// - Parameter memory: the process's memory budget in bytes.
-  package init(memory: Int) { maxBufferedBytes = min(maxBufferedBytes, max(64 << 20, memory / 4)) }
+  package init(memory: Int) {
+    maxBufferedBytes = min(maxBufferedBytes, max(64 << 20, memory / 4))
+    maxUnsentBytes = min(maxUnsentBytes, memory / 8)
+  }
 
   /// Advice to append to the error response that a connection beyond `maxConnections` gets. It is empty unless the file
   /// descriptor limit is what caps `maxConnections`.

@@ -59,6 +59,26 @@ package struct SparseIndex: Sendable {
     }
   }
 
+  /// The first record from `first` on that has more than `size` bytes, among those that begin within about `reach`
+  /// bytes. That needs no read, because a record that exceeds the spacing is always the last before an entry.
+  ///
+  /// - Parameter end: the number that the next record will have, and the length of the log.
+  /// - Returns: its number, and its size together with that of the small records since the previous entry.
+  package func firstRecord(largerThan size: Int, from first: Int, within reach: Int, end: Entry)
+    -> (number: Int, bytes: Int)?
+  {
+    var next = partitionPoint(first)
+    var start = next == 0 ? 0 : Int(offsets[next - 1])
+    let limit = start + reach
+    while start <= limit, next <= numbers.count {
+      let stop = next < numbers.count ? Entry(number: Int(numbers[next]), offset: Int(offsets[next])) : end
+      if stop.offset - start > size { return (stop.number - 1, stop.offset - start) }
+      start = stop.offset
+      next += 1
+    }
+    return nil
+  }
+
   /// Removes the entries at or after `offset`.
   package mutating func truncate(at offset: Int) {
     while let last = offsets.last, Int(last) >= offset {

@@ -74,9 +74,7 @@ final class BatchEndpoints {
   func showTask(_ id: UUIDv7?, index text: String, _ exchange: HTTPExchange) throws(Problem) {
     let batch = try find(id, exchange)
     let index = try index(text, in: batch, exchange)
-    taskRenderer.read(index, of: batch, redactsValue: exchange.needsRedaction) { document in
-      if let document { exchange.respond(json: document) } else { exchange.respond(.unreadable) }
-    }
+    taskRenderer.respond(200, with: index, of: batch, to: exchange)
   }
 
   /// Cancels a batch, and responds once it has ended or after two seconds. With `?purge=true`, deletes an ended batch

@@ -34,7 +34,7 @@ final class CancellationEndpoint {
 
   /// Cancels the tasks in `?index=` and responds immediately. The tasks' results show the outcome.
   func cancelMany(of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
-    let list = RequestQuery(exchange)["index"] ?? ""
+    let list = exchange.request.query.values("index").joined(separator: ",")
     try cancel(try Self.indexes(list), listed: list, of: batch, exchange)
     exchange.respond(status: 202, json: renderer.bytes(of: batch))
   }
@@ -60,7 +60,7 @@ final class CancellationEndpoint {
   ) {
     guard let progress = dispatcher.task(index, of: batch), !progress.state.hasEnded else {
       // The task has ended. Respond once its result is durable.
-      keeper.whenDurable(batch) { [self] in respond(200, index, batch, exchange) }
+      keeper.whenDurable(batch) { [self] in taskRenderer.respond(200, with: index, of: batch, to: exchange) }
       return keeper.flush(batch)
     }
     guard exchange.isOpen else { return }
@@ -72,18 +72,12 @@ final class CancellationEndpoint {
           status: 409, code: "task_started", title: "The task has started",
           detail: "It keeps running; without ?if=queued it is interrupted.", instance: exchange.request.path))
     }
-    guard exchange.loop.now < deadline else { return respond(202, index, batch, exchange) }
+    guard exchange.loop.now < deadline else { return taskRenderer.respond(202, with: index, of: batch, to: exchange) }
     // A task that was requeued has lost its pending cancellation, so cancel it again.
     if !progress.isBeingCancelled { try? cancel([index], listed: nil, of: batch, exchange) }
     exchange.loop.schedule(after: pollInterval) { [self] in
       awaitOutcome(
         of: index, in: batch, exchange, until: deadline, pollInterval: min(pollInterval * 5 / 4, Self.maxPollInterval))
-    }
-  }
-
-  private func respond(_ status: Int, _ index: Int, _ batch: BatchRecord, _ exchange: HTTPExchange) {
-    taskRenderer.read(index, of: batch, redactsValue: false) { document in
-      if let document { exchange.respond(status: status, json: document) } else { exchange.respond(.unreadable) }
     }
   }
 

@@ -160,8 +160,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     } else if fencing.isFenced || dispatcher.isDraining && dispatcher.lacksNodes(batch) {
       // Aborting the response signals to the client that the batch has not ended and cannot continue on this
       // coordinator.
-      stop()
-      exchange.abort()
+      abort()
     }
     return false
   }
@@ -172,16 +171,13 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     let last = batch.resultCount
     guard seq < last else { return false }
     isReading = true
-    if let lines = keeper.recent.lines(of: batch.id, after: seq, upTo: CoordinatorLimits.resultReadBytes) {
-      position = .seq(seq + lines.count)
-      filterAndSend(lines)
-      return true
-    }
     let largeReadBytes = min(
       CoordinatorLimits.largeResultRead.results * batch.journal.bytesPerResult, CoordinatorLimits.largeResultRead.bytes)
-    batch.journal.readResults(after: seq, through: last, upTo: max(CoordinatorLimits.resultReadBytes, largeReadBytes)) {
-      [self] read in
-      guard case .success(let lines) = read else { return retryRead() }
+    ResultReader(batch: batch, exchange: exchange).read(
+      after: seq, through: last, cachedBytes: CoordinatorLimits.resultReadBytes,
+      bytes: max(CoordinatorLimits.resultReadBytes, largeReadBytes), keeper
+    ) { [self] read in
+      guard let lines = value(of: read) else { return }
       // An empty read means that the remaining results are unreadable, so skip them.
       position = .seq(lines.last?.seq ?? last)
       filterAndSend(lines)
@@ -200,23 +196,34 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     }
     guard !range.isEmpty else { return false }
     isReading = true
-    batch.journal.readResults(of: range, upTo: CoordinatorLimits.resultReadBytes) { [self] read in
-      guard case .success(let (lines, next)) = read else { return retryRead() }
-      position = .index(next)
-      // Clients must not see results that are not durable yet.
-      filterAndSend(lines.filter { $0.seq <= lastDurableSeq })
+    ResultReader(batch: batch, exchange: exchange).admit(range) { [self] admitted in
+      guard let range = value(of: admitted) else { return }
+      batch.journal.readResults(of: range, upTo: CoordinatorLimits.resultReadBytes) { [self] read in
+        guard case .success(let (lines, next)) = read else { return retryRead() }
+        position = .index(next)
+        // Clients must not see results that are not durable yet.
+        filterAndSend(lines.filter { $0.seq <= lastDurableSeq })
+      }
     }
     return true
+  }
+
+  /// Returns what was read, or handles the failure and returns nil.
+  private func value<Value>(of read: Result<Value, ResultReader.Failure>) -> Value? {
+    switch read {
+    case .success(let value): return value
+    case .failure(.unreadable): retryRead()
+    case .failure(.overloaded): abort()
+    }
+    return nil
   }
 
   /// Retries a failed journal read after a delay. After too many failures it aborts the response, so that the client
   /// knows that the results are incomplete.
   private func retryRead() {
     failedReads += 1
-    guard failedReads < CoordinatorLimits.maxReadAttempts else {
-      stop()
-      return exchange.abort()
-    }
+    exchange.endReservation()
+    guard failedReads < CoordinatorLimits.maxReadAttempts else { return abort() }
     exchange.loop.schedule(after: CoordinatorLimits.readRetryDelay) { [self] in
       isReading = false
       pump()
@@ -230,9 +237,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     let chosen = selection.statuses.map { statuses in lines.filter { statuses.contains($0.status) } } ?? lines
     guard exchange.needsRedaction else { return send(chosen) }
     ResultRedaction(lines: chosen, of: batch, on: exchange.loop) { [self] redacted in
-      if let redacted { return send(redacted) }
-      stop()
-      exchange.abort()
+      if let redacted { send(redacted) } else { abort() }
     }.run()
   }
 
@@ -249,6 +254,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private func write(_ pieces: [ArraySlice<UInt8>]) {
     isReading = false
     for piece in pieces { exchange.write(piece) }
+    exchange.endReservation()
     if !isPumping { pump() }
   }
 
@@ -265,6 +271,11 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     }
     stop()
     exchange.finish()
+  }
+
+  private func abort() {
+    stop()
+    exchange.abort()
   }
 
   /// Releases the stream's timer and registrations. The caller ends or aborts the response if it is still open.

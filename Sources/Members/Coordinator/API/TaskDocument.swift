@@ -3,6 +3,7 @@ import Clockwork
 import JSON
 import Loop
 import Messages
+import Net
 
 /// Writes a task's JSON status, from the journal and the scheduler's state.
 ///
@@ -21,6 +22,16 @@ final class TaskRenderer {
     self.keeper = keeper
     self.leases = leases
     self.loop = loop
+  }
+
+  /// Responds with the task's JSON, once the server has memory for its result.
+  func respond(_ status: Int, with index: Int, of batch: BatchRecord, to exchange: HTTPExchange) {
+    ResultReader(batch: batch, exchange: exchange).admit(index..<index + 1) { [self] admitted in
+      if case .failure(let failure) = admitted { return exchange.respond(failure.problem) }
+      read(index, of: batch, redactsValue: exchange.needsRedaction) { document in
+        if let document { exchange.respond(status: status, json: document) } else { exchange.respond(.unreadable) }
+      }
+    }
   }
 
   /// Calls `then` with the task's JSON, or with nil if the journal cannot be read.

@@ -75,6 +75,37 @@ extension BatchJournal {
     }
   }
 
+  /// Finds the first result of more than `size` bytes that a read of `bytes` after `seq` may reach, without reading it.
+  func findResult(
+    largerThan size: Int, after seq: Int, upTo bytes: Int,
+    _ then: @escaping (ReadResult<(number: Int, bytes: Int)?>) -> Void
+  ) {
+    withIndex { [self] index in
+      // The log also has the records' headers.
+      then(index.map { $0.offsets.firstRecord(largerThan: size, from: seq + 1, within: 2 * bytes, end: resultsEnd) })
+    }
+  }
+
+  /// Finds the first of these tasks whose result has more than `size` bytes, without reading it.
+  func findTask(
+    withResultLargerThan size: Int, in range: Range<Int>,
+    _ then: @escaping (ReadResult<(number: Int, bytes: Int)?>) -> Void
+  ) {
+    withIndex { [self] index in
+      guard case .success(let (seqs, offsets)) = index else { return then(.failure(UnreadableLog())) }
+      let end = resultsEnd
+      for task in range.clamped(to: 0..<seqs.count) where seqs[task] > 0 {
+        let seq = Int(seqs[task])
+        if let large = offsets.firstRecord(largerThan: size, from: seq, within: 0, end: end), large.number == seq {
+          return then(.success((task, large.bytes)))
+        }
+      }
+      then(.success(nil))
+    }
+  }
+
+  private var resultsEnd: SparseIndex.Entry { .init(number: resultCount + 1, offset: engine.end(of: results)) }
+
   /// Inserts placeholder lines for lost results.
   private func fillingLostResults(_ lines: [ResultLine], after seq: Int, through last: Int) -> [ResultLine] {
     guard !lostResults.isEmpty else { return lines }

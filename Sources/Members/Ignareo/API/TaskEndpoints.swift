@@ -103,11 +103,19 @@ final class TaskEndpoints {
     do throws(Problem) {
       let wait = try TaskQuery.wait(exchange.request)
       let record = try find(id, exchange)
-      let join = Join([record], for: wait ?? .zero, on: pool.loop) { _ in Self.respond(to: exchange, with: record.json)
-      }
+      let join = Join([record], for: wait ?? .zero, on: pool.loop) { [self] _ in respond(to: exchange, with: record) }
       exchange.onAbort { join.abandon() }
     } catch {
       exchange.respond(error)
+    }
+  }
+
+  /// Responds with a task once the server has memory for it. The wait does not keep the task from being evicted, or
+  /// slow clients could retain any number of values.
+  private func respond(to exchange: HTTPExchange, with record: TaskRecord) {
+    exchange.reserveResponse(bytes: record.waitingBytes) { [weak record, id = record.id, pool] problem in
+      guard let record, problem == nil else { return exchange.respond(problem ?? .noTask(id.text, pool)) }
+      Self.respond(to: exchange, with: record.json)
     }
   }
 
@@ -124,7 +132,7 @@ final class TaskEndpoints {
       let record = try find(id, exchange)
       try pool.cancel(record, for: exchange.caller, at: exchange.peer)
       // A canceled task's cleanup has a short timeout, so this wait ends well before `Limits.maxWait`.
-      let join = Join([record], for: Limits.maxWait, on: pool.loop) { _ in exchange.respond(json: record.json) }
+      let join = Join([record], for: Limits.maxWait, on: pool.loop) { [self] _ in respond(to: exchange, with: record) }
       exchange.onAbort { join.abandon() }
     } catch {
       exchange.respond(error)

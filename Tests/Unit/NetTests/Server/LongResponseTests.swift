@@ -34,6 +34,22 @@ import Testing
     }
   }
 
+  @Test("a client that half-closes and then leaves frees its connection and its response")
+  func leaves() async throws {
+    try await withServer(Self.long) { server, loop in
+      let client = try await RawClient.connect(server.localAddress, loop)
+      client.stopReading()
+      client.send("GET / HTTP/1.1\r\nHost: a\r\n\r\n")
+      while !server.hasUnsentResponses { await loop.yield() }
+      #expect(server.responseBudget.usedBytes == Self.body.count)
+      client.endSending()
+      for _ in 0..<10 { await loop.yield() }
+      client.close()
+      try await eventually(loop, "the connection is freed") { server.connectionCount == 0 }
+      #expect(server.responseBudget.usedBytes == 0)
+    }
+  }
+
   @Test("data written to a stream after a large write arrives after it")
   func stream() async throws {
     try await withServer(Self.long) { server, loop in

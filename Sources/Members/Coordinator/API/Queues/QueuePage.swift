@@ -94,26 +94,21 @@ final class QueuePage: QueueConsumer {
       guard let segment else { return fetchFailed(next) }
       // Register as a reader, because retention does not delete a batch that is being read.
       segment.reads.streams += 1
-      lines(of: segment, next) { [self] lines in
-        guard let lines else { return finishFetch(next, of: segment, nil) }
+      let bytes = Self.maxPageBytes - byteCount
+      ResultReader(batch: segment, exchange: exchange).read(
+        after: next.after, through: next.through, cachedBytes: bytes, bytes: bytes, keeper
+      ) { [self] read in
+        if case .failure(.overloaded(let problem)) = read {
+          segment.reads.streams -= 1
+          return fail(problem)
+        }
+        guard let lines = try? read.get() else { return finishFetch(next, of: segment, nil) }
         guard exchange.needsRedaction else { return finishFetch(next, of: segment, (lines, lines)) }
         ResultRedaction(lines: lines, of: segment, on: exchange.loop) { [self] redacted in
           finishFetch(next, of: segment, redacted.map { (lines, $0) })
         }.run()
       }
     }
-  }
-
-  /// Reads results from the cache, or else from the journal.
-  ///
-  /// - Parameter completion: gets nil if the journal cannot be read.
-  private func lines(of segment: BatchRecord, _ next: QueueChain.Read, _ completion: @escaping ([ResultLine]?) -> Void)
-  {
-    let bytes = Self.maxPageBytes - byteCount
-    if let lines = keeper.recent.lines(of: segment.id, after: next.after, upTo: bytes) {
-      return completion(lines)
-    }
-    segment.journal.readResults(after: next.after, through: next.through, upTo: bytes) { completion(try? $0.get()) }
   }
 
   /// Adds the fetched results to the page, advances the cursor, and schedules the next `read`.
