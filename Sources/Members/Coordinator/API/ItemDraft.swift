@@ -20,7 +20,7 @@ final class ItemDraft: LineDraft {
 
   init(_ reserveMemory: @escaping (_ bytes: Int) -> Void) { self.reserveMemory = reserveMemory }
 
-  var hasReachedErrorLimit: Bool { errors.count >= CoordinatorLimits.maxReportedErrors }
+  var shouldStop: Bool { isTooLarge || errors.count >= CoordinatorLimits.maxReportedErrors }
 
   let reader: LineParser<JSONValue>.Reader = { line in
     do throws(JSONError) { return .success(try JSONValue.parse(line)) } catch {
@@ -38,8 +38,8 @@ final class ItemDraft: LineDraft {
   }
 
   func add(_ error: TaskSpecError, line: Int?) {
-    if error.code == .tooLarge { isTooLarge = true }
-    guard !hasReachedErrorLimit else { return }
+    guard !shouldStop else { return }
+    isTooLarge = error.code == .tooLarge
     errors.append(Problem.ErrorDetail(line: line, pointer: error.pointer.description, detail: error.detail))
   }
 

@@ -38,8 +38,8 @@ protocol LineDraft: AnyObject, SendableMetatype {
 
   /// Parses one NDJSON line. It may be called on any thread.
   var reader: LineParser<Value>.Reader { get }
-  /// Whether the maximum number of errors has been collected, so reading further is pointless.
-  var hasReachedErrorLimit: Bool { get }
+  /// Whether reading further is pointless, as when a value is too large or the list of errors is full.
+  var shouldStop: Bool { get }
   /// The error response, or nil if the body is valid.
   var problem: Problem? { get }
 
@@ -72,7 +72,7 @@ extension LineDraft {
     // The defaults are written with every task, so they count toward each task's size.
     let defaultsBytes = sharedBytesPerValue
     while end < values.count, end - start < CoordinatorLimits.tasksPerTurn,
-      byteCount < CoordinatorLimits.taskBytesPerTurn
+      byteCount < CoordinatorLimits.taskBytesPerTurn, !shouldStop
     {
       add(values[end], at: JSONPointer(tokens: path + [String(end)]))
       byteCount += values[end].bytes.count + defaultsBytes
@@ -184,7 +184,15 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
 
   /// Handles queued NDJSON events in order, and stops reading the body while they cannot be handled.
   private func processPendingEvents() {
-    while !isParsing, !isPaused, !isFinished, let event = pendingEvents.popFirst() { handle(event) }
+    while !isParsing, !isPaused, !isFinished {
+      if lines.hasInput {
+        parseStep { [self] in processPendingEvents() }
+      } else if let event = pendingEvents.popFirst() {
+        handle(event)
+      } else {
+        break
+      }
+    }
     if isFinished { return }
     if isParsing || isPaused { body.pause() } else { body.resume() }
   }
@@ -192,20 +200,25 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   private func handle(_ event: HTTPExchange.BodyEvent) {
     guard !isFinished else { return }
     switch event {
-    case .chunk(let bytes): parseChunk(bytes)
+    case .chunk(let bytes): lines.receive(bytes)
     case .end:
-      let canContinue = lines.finish { receiver.draft.reader($0) }
-      if addParsedLines(canContinue: canContinue) { accept() }
+      lines.finish { receiver.draft.reader($0) }
+      addParsedLines()
+      accept()
     case .failed(let error): refuse(Problem(error))
     }
   }
 
-  /// Parses a chunk. A large chunk is parsed on another thread, so that a big submission leaves the event loop time to
-  /// dispatch tasks and receive results.
-  private func parseChunk(_ bytes: [UInt8]) {
+  /// Parses the next lines. An expensive step runs on another thread, so that a big submission leaves the event loop
+  /// time to dispatch tasks and receive results.
+  ///
+  /// - Parameter resume: called afterward if the step runs on that thread.
+  private func parseStep(resume: @escaping () -> Void) {
     let parseLine = receiver.draft.reader
-    guard lines.isExpensive(with: bytes), let parserThread else {
-      return didParseChunk(canContinue: lines.feed(bytes, parseLine))
+    let sharedBytes = receiver.draft.sharedBytesPerValue
+    guard lines.isExpensive, let parserThread else {
+      lines.step(adding: sharedBytes, parseLine)
+      return didParseStep()
     }
     isParsing = true
     // Move the parser to the other thread and leave an empty one here, so that its buffers are not copied.
@@ -213,36 +226,29 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
     lines = Lines(nil)
     parserThread.run(on: loop) {
       var lines = movedParser
-      let canContinue = lines.feed(bytes, parseLine)
-      return (lines, canContinue)
+      lines.step(adding: sharedBytes, parseLine)
+      return lines
     } then: { [self] parsed in
-      lines = parsed.0
+      lines = parsed
       isParsing = false
-      if !isFinished { didParseChunk(canContinue: parsed.1) }
-      processPendingEvents()
+      if !isFinished { didParseStep() }
+      resume()
     }
   }
 
-  /// Adds a parsed chunk to the draft, and then rejects the request or lets the receiver apply backpressure.
-  ///
-  /// - Parameter canContinue: false if a line was too long to parse.
-  private func didParseChunk(canContinue: Bool) {
-    guard addParsedLines(canContinue: canContinue) else { return }
-    if let problem = receiver.rejection ?? (receiver.draft.hasReachedErrorLimit ? receiver.draft.problem : nil) {
+  /// Adds the parsed lines to the draft, and then rejects the request or lets the receiver apply backpressure.
+  private func didParseStep() {
+    addParsedLines()
+    if let problem = (receiver.draft.shouldStop ? receiver.draft.problem : nil) ?? receiver.rejection {
       refuse(problem)
     } else {
       receiver.applyBackpressure(to: self)
     }
   }
 
-  /// Adds the parsed lines to the draft. Rejects the request if a line was too long.
-  ///
-  /// - Returns: whether reading can continue.
-  private func addParsedLines(canContinue: Bool) -> Bool {
+  private func addParsedLines() {
     let draft = receiver.draft
     for (line, result) in lines.takeParsedLines() { draft.add(result, line: line) }
-    if !canContinue, let problem = draft.problem { refuse(problem) }
-    return canContinue
   }
 
   // MARK: A file
@@ -271,28 +277,23 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
     guard let file, !isFinished, !isPaused, !isParsing else { return }
     // The file counts against the server's memory budget only while its connection is open.
     guard exchange.isOpen else { return refuse(.badRequest("The client disconnected.")) }
+    guard !lines.hasInput else {
+      parseStep { [self] in convertNext() }
+      if !isParsing { loop.execute { self.convertNext() } }
+      return
+    }
     isParsing = true
-    let parseLine = receiver.draft.reader
     file.next(on: loop) { [self] piece in
+      isParsing = false
       switch piece {
       case .failure(let problem): refuse(problem)
       case .success(.end): handle(.end)
       case .success(.document(let json)):
         self.file = nil
-        isParsing = false
         self.read(document: json, isHashed: true)
       case .success(.lines(let bytes)):
-        let parse: @Sendable () -> (Lines, Bool) = { [lines] in
-          var lines = lines
-          let canContinue = lines.feed(bytes, parseLine)
-          return (lines, canContinue)
-        }
-        BackgroundThread.offloadIfLarge(bytes.count, on: loop, parse) { [self] parsed in
-          lines = parsed.0
-          isParsing = false
-          didParseChunk(canContinue: parsed.1)
-          loop.execute { self.convertNext() }
-        }
+        lines.receive(bytes)
+        loop.execute { self.convertNext() }
       }
     }
   }
@@ -331,7 +332,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   private func check(_ slice: Slice) {
     let end = receiver.draft.addSlice(of: slice.tasks, from: slice.start, at: slice.path)
     if let problem = receiver.rejection { return refuse(problem) }
-    if end == slice.tasks.count || receiver.draft.hasReachedErrorLimit { return accept() }
+    if end == slice.tasks.count || receiver.draft.shouldStop { return accept() }
     var next = slice
     next.start = end
     receiver.applyBackpressure(to: self)

@@ -15,6 +15,8 @@ final class TaskDraft: LineDraft {
   private(set) var hasIDs = false
   private(set) var errors: [Problem.ErrorDetail] = []
   private(set) var isTooLarge = false
+  /// The defaults that were merged into tasks only to find more errors. They make a small body slow to refuse.
+  private var wastedBytes = 0
   /// Default values for the fields that a task omits.
   var defaults: TaskFields?
   /// Whether a submission without tasks is valid.
@@ -26,8 +28,8 @@ final class TaskDraft: LineDraft {
 
   var sharedBytesPerValue: Int { defaults?.source.bytes.count ?? 0 }
 
-  /// Whether the maximum number of errors has been collected, so reading further is pointless.
-  var hasReachedErrorLimit: Bool { errors.count >= CoordinatorLimits.maxReportedErrors }
+  var shouldStop: Bool { hasFinalErrors || wastedBytes > CoordinatorLimits.maxJSONBodyBytes }
+  private var hasFinalErrors: Bool { isTooLarge || errors.count >= CoordinatorLimits.maxReportedErrors }
 
   /// Returns a new line parser. It has mutable state and may be called on any thread, so it is wrapped in a lock.
   var reader: LineParser<TaskSpec>.Reader {
@@ -52,8 +54,8 @@ final class TaskDraft: LineDraft {
   }
 
   func add(_ error: TaskSpecError, line: Int?) {
-    if error.code == .tooLarge { isTooLarge = true }
-    guard !hasReachedErrorLimit else { return }
+    guard !hasFinalErrors else { return }
+    isTooLarge = error.code == .tooLarge
     errors.append(Problem.ErrorDetail(line: line, pointer: error.pointer.description, detail: error.detail))
   }
 
@@ -62,7 +64,7 @@ final class TaskDraft: LineDraft {
       throw TaskSpecError(at: JSONPointer(), "a batch has at most \(TaskTable.maxCount) tasks")
     }
     // A submission with an error stores nothing.
-    guard errors.isEmpty else { return }
+    guard errors.isEmpty else { return wastedBytes += sharedBytesPerValue }
     hasIDs = hasIDs || spec.hasEchoedFields
     count += 1
     try onTask(spec)

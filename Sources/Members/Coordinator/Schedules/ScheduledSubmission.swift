@@ -46,7 +46,7 @@ struct ScheduledSubmission: Sendable {
     func add(_ values: [JSONValue], from start: Int) {
       let end = tasks.addSlice(of: values, from: start, at: ["tasks"])
       if let problem = rejection() { return completion(problem) }
-      guard end < values.count, !tasks.hasReachedErrorLimit else {
+      guard end < values.count, !tasks.shouldStop else {
         return completion(tasks.problem.map(ScheduleProblem.inBatch))
       }
       loop.schedule(after: .zero) { add(values, from: end) }

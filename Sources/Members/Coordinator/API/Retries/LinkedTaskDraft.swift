@@ -34,7 +34,7 @@ final class LinkedTaskDraft: LineDraft {
     }
   }
 
-  var hasReachedErrorLimit: Bool { batch.tasks.hasReachedErrorLimit }
+  var shouldStop: Bool { batch.tasks.shouldStop }
   var sharedBytesPerValue: Int { batch.tasks.sharedBytesPerValue }
 
   var problem: Problem? {

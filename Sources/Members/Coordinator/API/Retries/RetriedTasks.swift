@@ -110,7 +110,7 @@ final class RetriedTasks: @unchecked Sendable {
           corruptTasks = ((corruptTasks?.count ?? 0) + 1, corruptTasks?.first ?? index)
         }
       }
-      guard !draft.tasks.hasReachedErrorLimit else { return done(draft.tasks.problem) }
+      guard !draft.tasks.shouldStop else { return done(draft.tasks.problem) }
       // Backpressure: if tasks are read faster than they are written, wait for the disk.
       if draft.journal.pendingBytes > JournalLimits.submissionBytes {
         draft.journal.makeTasksDurable { [self] in scheduleNextRead() }
