@@ -35,14 +35,14 @@ final class SubmissionBodyReader: @unchecked Sendable {
     self.completion = completion
     reservation = Reservation(pool)
     elements = JSONElements(bytes)
-    submission = TaskSubmission(types: pool.types)
+    submission = TaskSubmission(pool.directTaskRules)
   }
 
   /// Parses the next slice, off the event loop if the document is large.
   func read() {
     guard isClientConnected() else { return reservation.release() }
-    let parse: @Sendable () -> Slice = { [elements, bytes, types = pool.types] in
-      elements.isArray ? Slice(elements, of: bytes, types) : Slice(one: bytes, types)
+    let parse: @Sendable () -> Slice = { [elements, bytes, rules = pool.directTaskRules] in
+      elements.isArray ? Slice(elements, of: bytes, rules) : Slice(one: bytes, rules)
     }
     BackgroundThread.offloadIfLarge(bytes.count, on: pool.loop, parse) { [self] in process($0) }
   }
@@ -57,7 +57,7 @@ final class SubmissionBodyReader: @unchecked Sendable {
     if slice.isTooLarge { submission.refuse(line: nil, CheckedTask.tooLarge) }
     for task in slice.tasks {
       submission.add(task, at: slice.elements == nil ? nil : nextIndex)
-      if submission.hasReachedErrorLimit { return finish(.success(submission)) }
+      if submission.shouldStop { return finish(.success(submission)) }
       nextIndex += 1
     }
     if let syntaxError = slice.syntaxError { return refuse(syntaxError) }
@@ -96,7 +96,7 @@ private struct Slice: Sendable {
   /// The JSON syntax error that follows `tasks`, if any.
   var syntaxError: SyntaxError?
 
-  init(_ elements: JSONElements, of bytes: [UInt8], _ types: TaskTypes) {
+  init(_ elements: JSONElements, of bytes: [UInt8], _ rules: DirectTaskRules) {
     var iterator = elements
     var parsedBytes = 0
     do throws(JSONError) {
@@ -105,7 +105,7 @@ private struct Slice: Sendable {
           isLast = true
           break
         }
-        tasks.append(TaskSubmission.check(task, types))
+        tasks.append(rules.check(task))
         parsedBytes += task.bytes.count
       }
     } catch {
@@ -115,7 +115,7 @@ private struct Slice: Sendable {
   }
 
   /// Parses a document that is a single task. A document above the task size limit is rejected without parsing.
-  init(one bytes: [UInt8], _ types: TaskTypes) {
+  init(one bytes: [UInt8], _ rules: DirectTaskRules) {
     let isSpace = { (byte: UInt8) in [0x20, 0x09, 0x0a, 0x0d].contains(byte) }
     let text = bytes.drop(while: isSpace)
     // Leading and trailing whitespace does not count toward the limit.
@@ -124,7 +124,7 @@ private struct Slice: Sendable {
       isTooLarge = true
       return
     }
-    do throws(JSONError) { tasks = [TaskSubmission.check(try JSONValue.parse(bytes), types)] } catch {
+    do throws(JSONError) { tasks = [rules.check(try JSONValue.parse(bytes))] } catch {
       syntaxError = SyntaxError(error: error, position: error.position(in: bytes))
     }
   }

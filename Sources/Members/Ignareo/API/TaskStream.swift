@@ -35,7 +35,7 @@ final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
     self.pool = pool
     self.registeredTasks = registeredTasks
     self.onFinished = onFinished
-    validator = TaskSubmission(types: pool.types)
+    validator = TaskSubmission(pool.directTaskRules)
     lineStream = LineStream(exchange, limit: Limits.maxTaskBytes, consumer: self)
   }
 
@@ -54,7 +54,7 @@ final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
   func consume(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
     guard let task = validator.read(line: number, line) else {
       registerPendingTasks()
-      return validator.hasReachedErrorLimit ? .refuse(validator.problem ?? Self.interrupted) : .next
+      return validator.shouldStop ? .refuse(validator.problem ?? Self.interrupted) : .next
     }
     // After an invalid line, later lines are read only to report their errors too.
     return validator.errors.isEmpty ? admit(task) : .next

@@ -6,17 +6,18 @@ internal import Net
 /// Validates and collects the tasks of one request. The outcome is either all tasks, or the errors of the first ten
 /// invalid tasks.
 struct TaskSubmission {
-  private let types: TaskTypes
+  private let rules: DirectTaskRules
   private(set) var tasks: [CheckedTask] = []
   private(set) var errors: [Problem.ErrorDetail] = []
   private(set) var bytes = 0
   /// The distinct error codes so far. The response uses a specific code only if all errors share it.
   private var codes: Set<TaskFailure.Code> = []
 
-  init(types: TaskTypes) { self.types = types }
+  init(_ rules: DirectTaskRules) { self.rules = rules }
 
-  /// Whether the maximum number of errors has been collected, so that validation can stop.
-  var hasReachedErrorLimit: Bool { errors.count >= Limits.maxListedErrors }
+  /// Whether reading further is pointless, because a task is too large or the list of errors is full.
+  var shouldStop: Bool { codes.contains(.tooLarge) || hasReachedErrorLimit }
+  private var hasReachedErrorLimit: Bool { errors.count >= Limits.maxListedErrors }
 
   /// Validates one line of an NDJSON stream, and returns its task without storing it. Records an error and returns nil
   /// if the line is invalid. `line` counts from 1.
@@ -27,11 +28,7 @@ struct TaskSubmission {
       errors.append(Problem.ErrorDetail(line: line, pointer: "", detail: "not JSON: \(error)"))
       return nil
     }
-    do throws(TaskFailure) {
-      guard value.bytes.count <= Limits.maxTaskBytes else { throw CheckedTask.tooLarge }
-      guard value.kind == .object else { throw CheckedTask.notAnObject }
-      return try CheckedTask(fields, bytes: value.bytes.count, types: types)
-    } catch {
+    do throws(TaskFailure) { return try rules.check(value, parsedAs: fields) } catch {
       recordError(error, line: line, prefix: "")
       return nil
     }
@@ -39,12 +36,7 @@ struct TaskSubmission {
 
   /// Validates and adds a task from a JSON document. `index` is the task's array index, or nil if the document is a
   /// single task.
-  mutating func add(_ task: JSONValue, at index: Int?) { add(Self.check(task, types), at: index) }
-
-  /// Validates a task. Can be called from any thread, because validating a megabyte of arguments is slow.
-  static func check(_ task: JSONValue, _ types: TaskTypes) -> Result<CheckedTask, TaskFailure> {
-    do throws(TaskFailure) { return .success(try CheckedTask(task, types: types)) } catch { return .failure(error) }
-  }
+  mutating func add(_ task: JSONValue, at index: Int?) { add(rules.check(task), at: index) }
 
   mutating func add(_ checked: Result<CheckedTask, TaskFailure>, at index: Int?) {
     let prefix = index.map { "/\($0)" } ?? ""

@@ -16,6 +16,9 @@ package final class TaskPool: @unchecked Sendable {
   package let loop: EventLoop
   package let capacity: Int
   package let types: TaskTypes
+  /// The node's `--tag`s. Set them before the first task is registered.
+  var tags: [String: String] = [:]
+  var directTaskRules: DirectTaskRules { DirectTaskRules(types: types, tags: tags) }
   /// One runner for each event loop. A runner executes the attempts that the pool assigns to its loop.
   let runners: [LoopRunner]
   let log: Log

@@ -30,6 +30,7 @@ package enum NodeRole {
         grace: configuration.cluster.grace, targets: lifecycle.targetGuard, stores: configuration.stores,
         log: lifecycle.log
       )
+      service.pool.tags = configuration.tags
       let resources = ResourceMonitor(stores: configuration.stores.directories)
       let http: SocketAddress
       let membership: Membership

@@ -97,7 +97,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
       return refuse(Problem(error).prefixingPointers("/register"), message)
     }
     guard tasks.kind == .array else {
-      var submission = TaskSubmission(types: pool.types)
+      var submission = TaskSubmission(pool.directTaskRules)
       submission.add(tasks, at: nil)
       return accept(.success(submission), message, asList: false)
     }
