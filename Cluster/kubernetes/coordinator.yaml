@@ -52,8 +52,9 @@ spec:
           livenessProbe:
             httpGet: {path: /healthz, port: https, scheme: HTTPS}
             timeoutSeconds: 5
+          # Not /readyz, which is 503 while the journal cannot be written: a rollout would not replace such a pod.
           readinessProbe:
-            httpGet: {path: /readyz, port: https, scheme: HTTPS}
+            httpGet: {path: /healthz, port: https, scheme: HTTPS}
             timeoutSeconds: 5
           resources:
             requests: {cpu: 500m, memory: 512Mi}

@@ -27,6 +27,8 @@ PIECE_BYTES = 1 << 18
 SENT_BYTES = 1 << 16
 """A socket's timeout covers a whole `sendall`, so a body goes in pieces that a slow link takes in time."""
 REDIRECTS = (301, 302, 307, 308)
+STANDBY = "urn:ignareo:problem:standby"
+"""A standby that cannot forward a write responds with 503 and this problem, and has a `Location` as in a redirect."""
 BODY_TYPES = {"POST": "application/x-ndjson", "PUT": "application/octet-stream"}
 TCP_ESTABLISHED = 1
 """A value of `tcpi_state`, the first byte of Linux's `TCP_INFO`."""
@@ -89,7 +91,7 @@ class Redirect(Refusal):
     """A standby names the active coordinator."""
 
     def __init__(self, status: int, target: Address) -> None:
-        super().__init__(status, {"detail": f"it redirects to {target.url}"})
+        super().__init__(status, {"type": STANDBY, "detail": f"it redirects to {target.url}"})
         self.target = target
 
     @property
@@ -275,7 +277,8 @@ class Line:
     def _document(answer: http.client.HTTPResponse, path: str) -> dict[str, Any]:
         text = answer.read()
         document = parse_json(text)
-        if answer.status in REDIRECTS and (target := Address.of_redirect(answer.headers.get("Location", ""), path)):
+        refers = answer.status in REDIRECTS or (isinstance(document, dict) and document.get("type") == STANDBY)
+        if refers and (target := Address.of_redirect(answer.headers.get("Location", ""), path)):
             raise Redirect(answer.status, target)
         if answer.status >= 300:
             raise Refusal(answer.status, document if isinstance(document, dict) else {})
@@ -291,6 +294,15 @@ class Line:
         Raises OSError or HTTPException when the connection breaks.
         """
         address = self._coordinator.preferred
+        try:
+            yield from self._lines_at(address, path)
+        except Redirect as redirect:
+            # A standby has forwarded the last call.
+            if not self._coordinator.may_redirect(address, redirect.target):
+                raise
+            yield from self._lines_at(redirect.target, path)
+
+    def _lines_at(self, address: Address, path: str) -> Iterator[list[bytes]]:
         connection = self._coordinator.connect(address, SILENCE_S)
         try:
             connection.request("GET", address.path + path, headers=self._coordinator.headers(address))

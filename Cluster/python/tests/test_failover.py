@@ -15,15 +15,17 @@ WAIT_S = 60
 
 
 class Redirector(http.server.BaseHTTPRequestHandler):
-    """As a standby does, it responds without reading the body."""
+    """As a standby does that cannot forward, it responds without reading the body."""
 
     def respond(self):
         self.server.tokens.append(self.headers["Authorization"])
         active = self.server.active()
-        self.send_response(307 if active else 503)
+        problem = b'{"type":"urn:ignareo:problem:standby"}'
+        self.send_response(307 if active and self.command == "GET" else 503)
         self.send_header(*(("Location", active + self.path) if active else ("Retry-After", "1")))
-        self.send_header("Content-Length", "0")
+        self.send_header("Content-Length", str(len(problem)))
         self.end_headers()
+        self.wfile.write(problem)
 
     do_GET = do_POST = do_DELETE = respond
 
@@ -69,6 +71,14 @@ def test_a_large_body_follows_a_redirect(url, standby):
     line = connection.Line(Coordinator(standby(lambda: url).url))
     assert line.call("POST", "/batches", body, key="large")["total"] == 8
     line.close()
+
+
+def test_a_stream_follows_the_redirect_of_a_standby_that_served_the_last_call(url, standby):
+    line = connection.Line(Coordinator(url))
+    batch = line.call("POST", "/batches", {"tasks": [{"task": "echo"}]})["id"]
+    line.close()
+    stream = connection.Line(Coordinator(standby(lambda: url).url)).lines(f"/batches/{batch}/results?follow=true")
+    assert sum(map(len, stream)) == 1
 
 
 def test_a_map_continues_at_the_next_coordinator(url, standby):

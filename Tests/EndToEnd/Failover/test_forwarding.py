@@ -1,13 +1,15 @@
-"""A standby forwards additions to a queue, and says truthfully what became of them."""
+"""A standby forwards writes, and says truthfully what became of them."""
 
 import contextlib
 import gzip
 import http.client
 import json
+import os
 import signal
 import socket
 import ssl
 import subprocess
+import time
 
 import pytest
 from harness import Site, ignareo, write
@@ -36,7 +38,7 @@ def pair(group):
     return active, standby
 
 
-def test_an_addition_arrives_as_it_was_sent_and_other_routes_are_redirected(group):
+def test_an_addition_arrives_as_it_was_sent(group):
     active, standby = pair(group)
     group.node()
     curl = ["curl", "-fsS", "--noproxy", "*", "-H", "Content-Type: application/x-ndjson"]
@@ -58,11 +60,49 @@ def test_an_addition_arrives_as_it_was_sent_and_other_routes_are_redirected(grou
     )
     wait_until(lambda: active.call("/queues/q").json["ok"] == 203, "all tasks have run")
 
-    for method, path in [("DELETE", TASKS), ("POST", "/queues/q/ack"), ("POST", "/queues/q/retry")]:
-        assert standby.call(path, {}, method=method).status == 307
     status, problem = send(standby, TASKS, line, {**LINES, "Ignareo-Forwarded-By": "c"})
     assert (status, problem["type"]) == (503, "urn:ignareo:problem:standby")
     assert active.call("/queues/q").json["total"] == 203
+
+
+def test_every_write_is_forwarded_but_a_login_and_a_foreign_pages(group):
+    active, standby = pair(group)
+    status, batch = send(standby, "/batches", json.dumps(*ECHO), {**LINES, "Ignareo-Default-Name": "nightly"})
+    assert (status, batch["name"]) == (202, "nightly")
+    for method, path, body, status in [
+        ("PUT", "/schedules/s", {"cron": "0 3 * * *", "batch": {"tasks": ECHO}}, 201),
+        ("PATCH", "/queues/q", {"paused": True}, 200),
+        ("DELETE", f"{TASKS}?host=a", None, 400),
+        ("DELETE", f"/batches/{batch['id']}", None, 200),
+        ("DELETE", "/schedules/s", None, 204),
+        ("POST", "/login", {}, 307),
+        ("GET", "/queues/q", None, 307),
+    ]:
+        assert standby.call(path, body, method=method).status == status, path
+    assert send(standby, "/queues/q", None, {"Origin": "http://site.example"}, method="DELETE")[0] == 403
+    assert send(standby, TASKS, json.dumps(*ECHO), {**LINES, "Origin": f"http://{standby.http}"})[0] == 202
+    assert active.call("/queues/q").json["paused"] is True
+    assert active.call(f"/batches/{batch['id']}").json["state"] == "cancelled"
+
+
+def test_a_followed_batch_streams_its_results(group):
+    """With SILENCE_S=90, the response is silent for longer than the forwarder's idle timeout."""
+    silence_s = int(os.environ.get("SILENCE_S", "0"))
+    site = Site(lambda _: (200, "x" * 5_000_000))
+    _, standby = pair(group)
+    group.node()
+    tasks = [
+        {"task": "http", "args": {"url": site.url, "max_body_bytes": 5_000_000}},
+        {"task": "echo", "where": {"is": "late"}},
+    ]
+    with contextlib.closing(http.client.HTTPConnection(standby.http, timeout=TIMEOUT_S)) as connection:
+        connection.request("POST", "/batches?follow=true", (json.dumps(task).encode() + b"\n" for task in tasks), LINES)
+        response = connection.getresponse()
+        assert len(json.loads(response.readline())["value"]["body"]) == 5_000_000
+        time.sleep(silence_s)
+        assert standby.call(response.headers["Location"], method="DELETE").status == 200
+        cancelled, last = map(json.loads, response.read().splitlines())
+    assert (cancelled["status"], last["summary"]["state"]) == ("cancelled", "cancelled")
 
 
 def test_a_caller_that_disconnects_adds_nothing(group):
@@ -104,18 +144,18 @@ def test_a_lost_response_closes_the_connection_and_nothing_is_sent_twice(group):
     def respond(request):
         if request.path.endswith("lost"):
             raise ConnectionError
-        return (307, "", {"Location": "/elsewhere"}) if request.path.endswith("moved") else (202, {})
+        return 202, {}
 
     site = Site(respond)
     group.coordinator("a", "--advertise-http", site.url.removeprefix("http://"))
     standby = group.coordinator("b")
     standby.wait_until_standby()
-    queries = ["kept", "lost", "moved"]
-    assert [standby.call(f"{TASKS}?{query}", ECHO, key="k").status for query in queries] == [202, 0, 503]
+    queries = ["kept", "lost"]
+    assert [standby.call(f"{TASKS}?{query}", ECHO, key="k").status for query in queries] == [202, 0]
     assert [request.path for request in site.requests if request.method == "POST"] == [f"{TASKS}?{q}" for q in queries]
 
 
-def test_a_standby_without_a_route_to_the_active_coordinator_redirects(group):
+def test_a_standby_without_a_route_to_the_active_coordinator_names_it(group):
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         group.coordinator("a", "--advertise-http", f"127.0.0.1:{closed.getsockname()[1]}")
@@ -123,7 +163,9 @@ def test_a_standby_without_a_route_to_the_active_coordinator_redirects(group):
         standby.wait_until_standby()
         assert standby.call(TASKS, ECHO).status == 503
         wait_until(lambda: "forwarding_unavailable" in standby.log, "the standby has given up")
-        assert standby.call(TASKS, ECHO).status == 307
+        response = standby.call(TASKS, ECHO)
+        location = f"http://127.0.0.1:{closed.getsockname()[1]}{TASKS}"
+        assert (response.status, response.headers["Location"]) == (503, location)
 
 
 def secured_pair(group, flags=lambda name: ["--secure", f"ca/{name}"]):
@@ -157,10 +199,13 @@ def test_a_secured_standby_passes_on_the_callers_token_and_no_other_right(group)
     assert [call(standby, user) for user in [*roles, "wrong"]] == [202, 202, 403, 403, 202, 401]
     cookies = [call(standby, user, field="Cookie", scheme="ignareo=") for user in ("producer", "consumer")]
     assert cookies == [202, 403]
-    assert call(standby, "consumer", "/queues/q/ack", {}) == 307
+    assert [call(standby, user, "/queues/q/ack", {}) for user in ("producer", "consumer")] == [403, 400]
+    secrets = [("owner", "first"), ("producer", "other"), ("admin", "rotated")]
+    statuses = [call(standby, user, "/queues/s", {"secrets": {"KEY": key}}, "PUT") for user, key in secrets]
+    assert statuses == [201, 403, 200]
 
 
-def test_a_caller_with_only_a_certificate_is_redirected(group):
+def test_a_caller_with_only_a_certificate_is_refused(group):
     ignareo("certs", "init", "ca")
     ignareo("certs", "issue", "a", "b", "client", "--secure", "ca")
     active, standby = secured_pair(
@@ -173,7 +218,7 @@ def test_a_caller_with_only_a_certificate_is_redirected(group):
     tls, headers = trusting_the_ca(), {"Content-Type": "application/json"}
     tls.load_cert_chain("ca/client/certificate.pem", "ca/client/key.pem")
     assert send(active, "/queues/q", "{}", headers, method="PUT", tls=tls)[0] == 201
-    assert [send(member, TASKS, json.dumps(ECHO), headers, tls=tls)[0] for member in (active, standby)] == [202, 307]
+    assert [send(member, TASKS, json.dumps(ECHO), headers, tls=tls)[0] for member in (active, standby)] == [202, 503]
 
 
 def test_another_member_at_the_active_coordinators_address_gets_no_token(group):

@@ -11,11 +11,13 @@ def test_only_a_standby_may_redirect_a_task_to_a_coordinator(group):
     group.node()
     site = Site(lambda request: (307, "", {"Location": request.path[1:]}))
     urls = [f"{detour}http://{member.http}/batches" for detour in ("", site.url + "/") for member in (standby, active)]
-    tasks = [post(url, json={"tasks": [{"task": "echo"}]}) for url in urls]
+    # A standby redirects only reads.
+    tasks = [json.dumps({"task": "http", "args": {"url": urls[0]}})]
+    tasks += [post(url, json={"tasks": [{"task": "echo"}]}) for url in urls]
     in_a_job = results(ignareo("run", write("tasks.ndjson", tasks), "-o", "-").stdout)
     for rows in in_a_job, active.final_results(active.submit([json.loads(task) for task in tasks])):
         codes = [row.get("error", {}).get("code") for row in sorted(rows, key=lambda row: row["index"])]
-        assert codes == [None, None, "forbidden_target", "forbidden_target"]
+        assert codes == [None, None, None, "forbidden_target", "forbidden_target"]
     assert len(active.call("/batches").json["batches"]) == 5
 
 

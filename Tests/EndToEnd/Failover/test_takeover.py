@@ -35,15 +35,14 @@ class Shop(Site):
         return 200, "ok"
 
 
-def test_a_standby_reports_on_itself_and_redirects_the_rest(group):
+def test_a_standby_reports_on_itself_and_redirects_reads(group):
     active, standby = group.coordinator("a", has_key=False), group.coordinator("b", has_key=False)
     assert standby.call("/status").json["standby"] is True
     assert not active.call("/status").json.get("standby")
     assert [standby.call(path).status for path in ("/healthz", "/readyz", "/metrics")] == [200, 503, 200]
-    for path, body in [("/batches?name=a%20b", {"tasks": ECHO}), ("/batches", None), ("/pools/p/items", [1])]:
+    for path, body in [("/nodes?find=a%20b", None), ("/batches", None), ("/login", {})]:
         response = standby.call(path, body)
         assert (response.status, response.headers["Location"]) == (307, f"http://{active.http}{path}")
-    assert active.call("/batches").json["batches"] == []
     assert "no_synchronous_replica" in active.log
     assert PASSWORD not in active.log + standby.log
     wait_until(lambda: active.call("/nodes/b").json.get("standby"), "gossip marks the standby")

@@ -10,17 +10,18 @@ from harness import TIMEOUT_S, Site
 
 
 def standby(active):
-    """`active()` gives the active coordinator's URL, or None."""
+    """One that cannot forward writes. `active()` gives the active coordinator's URL, or None."""
 
     def respond(request):
         if request.path == "/healthz":
             return 200, {"status": "alive"}
         if request.path == "/status":
             return 200, {"standby": True, "active": active()}
-        if (url := active()) and request.path != "/readyz":
-            return 307, "", {"Location": url + request.path, "Connection": "close"}
+        location = {"Location": url + request.path} if (url := active()) and request.path != "/readyz" else {}
+        if location and request.method == "GET":
+            return 307, "", {**location, "Connection": "close"}
         problem = {"type": "urn:ignareo:problem:standby", "title": "The coordinator is a standby"}
-        return 503, problem, {"Retry-After": 1, "Connection": "close"}
+        return 503, problem, {**location, "Retry-After": 1, "Connection": "close"}
 
     return Site(respond)
 

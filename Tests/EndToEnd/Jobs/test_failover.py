@@ -220,5 +220,5 @@ def test_doctor_reports_each_coordinator(cluster, refused):
     cluster = cluster()
     other = standby(lambda: cluster.url)
     report = ignareo("doctor", "--coordinator", f"{refused},{other.url},{cluster.url}").stdout
-    for part in (f"{refused} cannot be reached", f"{other.url} is a standby", f"{cluster.url} accepts batches"):
+    for part in (f"{refused} cannot be reached", f"{other.url} is a standby", f"{cluster.url} is ready"):
         assert part in report

@@ -198,14 +198,16 @@ def test_both_http_engines_trust_ssl_cert_dir():
         site.shutdown()
 
 
-def test_readyz_fails_while_running_batches_fill_the_retention_limit(processes):
+def test_a_coordinator_at_its_retention_limit_stays_ready_and_doctor_fails(processes):
     main = processes.member("coordinator", "--keep", "1d,1MiB")
     batch = call(main, "/batches", {"tasks": [{**ECHO, "args": "x" * 1_030_000}]})[1]
     until(lambda: call(main, "/batches", {"tasks": [ECHO]})[0] == 503)
-    assert call(main, "/readyz")[0] == 503
+    assert call(main, "/readyz")[0] == 200
+    doctor = ignareo("doctor", "--coordinator", main["http"], "--json")
+    assert doctor.returncode == 1 and "the coordinator is full" in doctor.stdout, doctor.stdout
     assert 'ignareo_unready{reason="full"} 1' in call(main, "/metrics")[1]
     call(main, f"/batches/{batch['id']}", method="DELETE")
-    until(lambda: call(main, "/readyz")[0] == 200)
+    until(lambda: "storage_full" not in str(call(main, "/problems")))
 
 
 def test_readyz_fails_while_a_disk_with_free_space_rejects_writes(processes):

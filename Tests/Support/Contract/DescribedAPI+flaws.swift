@@ -28,6 +28,18 @@ extension DescribedAPI {
     return flaws
   }
 
+  /// Reports how the input that the router accepts for an operation differs from the description.
+  ///
+  /// - Parameter parameters: the names of the query parameters; nil if the router accepts any.
+  package func inputFlaws(_ method: String, _ path: String, parameters: [String]?, takesBody: Bool) -> [String] {
+    let operation = items[path]?[method.lowercased()]
+    let described = (operation?["parameters"]?.elements ?? []).map(resolvedParameter)
+    let names = described.filter { $0["in"]?.string == "query" }.compactMap { $0["name"]?.string }
+    var flaws = names.sorted() == (parameters ?? []).sorted() ? [] : ["its parameters are described as \(names)"]
+    if takesBody != (operation?["requestBody"] != nil) { flaws.append("its body is described otherwise") }
+    return flaws.map { "\(method) \(path): \($0)" }
+  }
+
   /// Reports operations that lack a unique ID, a summary, a success response or one of the common error responses. Also
   /// reports unsorted statuses, responses without a description, and `HEAD` responses with content.
   package var operationFlaws: [String] {

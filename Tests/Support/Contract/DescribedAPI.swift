@@ -164,7 +164,7 @@ package final class DescribedAPI: Sendable {
     let requested = received.path.drop { $0 != "?" }.dropFirst().split(separator: "&").map {
       String($0.prefix { $0 != "=" })
     }
-    return requested.filter { !names.contains($0) }.map { "?\($0)= is not described" }
+    return requested.filter { !names.contains($0) && $0 != "_" }.map { "?\($0)= is not described" }
   }
 
   private func bodyViolations(_ body: [UInt8], _ type: String?, _ operation: JSONValue) -> [String] {

@@ -50,22 +50,15 @@ import Testing
     #expect(decoded.defaults?.key == "@host" && decoded.defaults?.limit?.isAuto == true)
   }
 
-  @Test(
-    "a request accepts what released coordinators accept without effect",
-    arguments: [
-      (BatchOptions.Request.addition, "open=false&follow=0&stop_after=3&inherit=x&retries=x", "[]"),
-      (.queue, "open=false", #"{"tasks":[],"callback_url":null,"template":null}"#),
-    ])
-  func tolerated(request: BatchOptions.Request, query: String, body: String) {
-    #expect(throws: Never.self) { try Self.decode(request, query, body) }
+  @Test("a queue's body may have null for an option that only batches have")
+  func tolerated() {
+    #expect(throws: Never.self) { try Self.decode(.queue, "", #"{"tasks":[],"callback_url":null,"template":null}"#) }
   }
 
   @Test(
     "a request refuses the options of others, and invalid values",
     arguments: [
-      (BatchOptions.Request.addition, "open=true", nil, nil), (.addition, "name=a", nil, nil),
-      (.addition, "", #"{"tasks":[],"name":null}"#, "/name"), (.retry, "attempts=2", nil, nil),
-      (.items, "name=a", nil, nil), (.batch, "reuse=2", nil, nil), (.batch, "stop_after=-1", nil, nil),
+      (BatchOptions.Request.addition, "", #"{"tasks":[],"name":null}"#, "/name"), (.batch, "stop_after=-1", nil, nil),
       (.batch, "name=", nil, "/name"), (.batch, "", #"{"stop_after":"1"}"#, "/stop_after"),
       (.batch, "", #"{"follow":true}"#, "/follow"), (.batch, "", #"{"defaults":{"attempts":0}}"#, "/defaults/attempts"),
     ] as [(BatchOptions.Request, String, String?, String?)])
@@ -74,9 +67,9 @@ import Testing
     #expect(problem.status == 400 && problem.errors.first?.pointer == pointer)
   }
 
-  /// - Parameter undescribed: the options that the route accepts although they have no effect.
+  /// - Parameter undescribed: the headers and members that the route accepts although they change nothing.
   @Test(
-    "OpenAPI describes exactly the options of each route",
+    "OpenAPI describes exactly the headers and members of each route",
     arguments: [
       (BatchOptions.Request.batch, "post", "/batches", []), (.retry, "post", "/batches/{id}/retry", []),
       (.items, "post", "/pools/{name}/items", []),
@@ -90,11 +83,12 @@ import Testing
     func resolved(_ value: JSONValue) -> JSONValue {
       value["$ref"]?.string.flatMap { try? JSONPointer($0.dropFirst()) }.flatMap(api.document.at) ?? value
     }
-    let parameters = (operation["parameters"]?.elements ?? []).compactMap { resolved($0)["name"]?.string }
+    let parameters = (operation["parameters"]?.elements ?? []).map(resolved)
+      .filter { $0["in"]?.string == "header" }.compactMap { $0["name"]?.string }
     let headers = request == .items ? [] : BatchOptions.all.compactMap(\.header)
     #expect(
       Set(parameters).subtracting(["Idempotency-Key", "Content-Encoding", "traceparent"])
-        == Set(BatchOptions.names(inQueryOf: request) + headers).subtracting(undescribed))
+        == Set(headers).subtracting(undescribed))
     let schema = resolved(try #require(operation["requestBody"]?["content"]?["application/json"]?["schema"]))
     let forms = (schema["oneOf"] ?? schema["anyOf"])?.elements ?? [schema]
     let members = forms.flatMap { resolved($0)["properties"]?.members ?? [] }.map(\.key.string)
@@ -103,7 +97,5 @@ import Testing
         == Set(BatchOptions.names(inBodyOf: request)).subtracting(undescribed))
   }
 
-  private static let ignoredByAdditions = [
-    "stop_after", "inherit", "retries", "Ignareo-Secrets", "Ignareo-Default-Name",
-  ]
+  private static let ignoredByAdditions = ["Ignareo-Secrets", "Ignareo-Default-Name"]
 }

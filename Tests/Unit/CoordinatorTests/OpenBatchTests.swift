@@ -169,7 +169,7 @@ import Testing
       try await refusal(path, "closed")
       let unknownBatch = "/batches/0197a000-0000-7000-8000-000000000001"
       for (end, allowed) in ["/tasks": "GET, HEAD, POST, DELETE", "/close": "POST"] {
-        #expect(try await coordinator.send("POST", unknownBatch + end, body: "[]").status == 404)
+        #expect(try await coordinator.send("POST", unknownBatch + end, body: "{}").status == 404)
         #expect(try await coordinator.send("PATCH", path + end).headers["Allow"] == allowed)
       }
     }

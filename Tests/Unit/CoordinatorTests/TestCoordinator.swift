@@ -18,7 +18,7 @@ final class TestCoordinator: @unchecked Sendable {
   let loop: EventLoop
   let service: CoordinatorService
   let client: HTTPClient
-  private let address: SocketAddress
+  let address: SocketAddress
   private var nodes: [FakeNode] = []
   /// If set, the error with which the readiness check (`/readyz`) fails.
   var unready: Problem?

@@ -155,8 +155,6 @@ import Testing
     #expect(try await get("/nodes/b").contains(#""name":"b","role":"node","state":"alive""#))
     let missing = try await get("/nodes/zzz")
     #expect(missing.hasPrefix("HTTP/1.1 404 ") && missing.contains("No member is named 'zzz'"))
-    let odd = try await get("/nodes?stat=alive")
-    #expect(odd.hasPrefix("HTTP/1.1 400 ") && odd.contains("'stat' is not a valid filter"))
     let problem = try await get("/nodes?state=alife")
     #expect(problem.hasPrefix("HTTP/1.1 400 ") && problem.contains("'alife' is not one of alive, suspect, dead, left"))
     let page = try await get("/nodes", accept: "text/html,application/xhtml+xml;q=0.9,*/*;q=0.8")

@@ -70,6 +70,23 @@ struct ClientTimeoutTests {
     }
   }
 
+  @Test("a server may be silent for any time once the idle timeout has ended", arguments: Engines.allCases)
+  func endedIdleTimeout(engines: Engines) async throws {
+    try await withClient(engines) { loop, client in
+      let server = try ScriptedServer(loop) { connection, _ in
+        loop.schedule(after: .milliseconds(120)) { connection.send(body: "abc") }
+      }
+      defer { server.close() }
+      var request = HTTPClientRequest(server.url())
+      request.idleTimeout = .milliseconds(30)
+      var result: Result<HTTPClientTiming, HTTPClientError>?
+      var body: [UInt8] = []
+      client.start(request, onBody: { body += $0 }, onEnd: { result = $0 }).endIdleTimeout()
+      try await eventually(loop, "it ends") { result != nil }
+      #expect(body == Array("abc".utf8))
+    }
+  }
+
   @Test(
     "a transfer that is resumed after its end stays ended, and no idle timer outlives it", arguments: Engines.allCases)
   func resumedAfterTheEnd(engines: Engines) async throws {

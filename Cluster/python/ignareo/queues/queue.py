@@ -86,7 +86,7 @@ class Queue:
         secrets: dict[str, str] | None = None,
         stop_after: int | None = None,
     ) -> None:
-        """Creates the queue. If it exists, the same options change nothing, and others raise `ClusterError`.
+        """Creates the queue. Repeating that replaces the values of `secrets`. Other options raise `ClusterError`.
 
         Args:
             hold: keep results until a loop over `results(cursor=...)` has read them.

@@ -7,6 +7,8 @@ import HTTP
 package enum LoginPage {
   package static let path = "/login"
   package static let cookie = "ignareo"
+  package static let operations =
+    RouteOperation.reads(nil) + [RouteOperation("POST", nil, takesBody: true), RouteOperation("DELETE", nil)]
   private static let maxBodyBytes = 4_096
   private static let cookieMaxAgeSeconds = 30 * 86_400
 

@@ -12,18 +12,6 @@ import OpenAPIFiles
 /// of a route from its `GET`. The files are compiled into the program, so an invalid one is a programming error and
 /// traps.
 package struct OpenAPIDocument {
-  package struct Route: Sendable {
-    /// The path template, such as `/tasks/{id}`.
-    let path: String
-    /// The supported methods, in uppercase.
-    let methods: [String]
-
-    package init(path: String, methods: [String]) {
-      self.path = path
-      self.methods = methods
-    }
-  }
-
   private static let componentKinds = ["schemas", "parameters", "headers", "responses"]
 
   private let version: String
@@ -81,7 +69,7 @@ package struct OpenAPIDocument {
 
   /// Returns the document as compact JSON. Traps unless the files describe exactly the paths and methods in `routes`,
   /// apart from `HEAD`.
-  package func json(routes: [Route]) -> [UInt8] {
+  package func json(routes: [some RouteTemplate]) -> [UInt8] {
     let unknown = Set(paths.keys).subtracting(routes.map(\.path))
     precondition(unknown.isEmpty, "\(unknown) are described and no routes")
     var writer = JSONWriter()
@@ -104,7 +92,7 @@ package struct OpenAPIDocument {
     return Array(JSONValue(trusted: writer.bytes[...]).compacted.bytes)
   }
 
-  private func write(_ route: Route, into item: inout JSONWriter) {
+  private func write(_ route: some RouteTemplate, into item: inout JSONWriter) {
     guard let pathItem = paths[route.path] else { preconditionFailure("\(route.path) is not described") }
     let methods = (pathItem.members ?? []).map(\.key.string).filter { $0 != "parameters" }
     precondition(

@@ -102,6 +102,7 @@ private struct OpenBatch: AdditionTarget {
   let renderer: BatchRenderer
 
   var defaults: [UInt8]? { batch.manifest.defaults }
+  var secretsOwner: UUIDv7? { batch.id }
   var refusal: Problem? { nil }
 
   /// The batch's size in the journal, without uploaded code. Small batches are exempt from the storage quota, and a

@@ -40,6 +40,11 @@ struct ChangeDocument: Equatable {
     return fields
   }
 
+  init(secrets: Secrets) {
+    self.secrets = secrets
+    change = BatchChange()
+  }
+
   init(_ body: [UInt8], of subject: Subject = .batch) throws(Problem) {
     let value = try JSONValue(body: body)
     guard value.kind == .object, let members = value.members, !members.isEmpty else {

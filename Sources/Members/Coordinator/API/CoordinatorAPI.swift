@@ -4,6 +4,7 @@ import Gossip
 import HTTP
 import JSON
 import Loop
+import Messages
 import Net
 
 /// The coordinator's HTTP API. It checks each request and routes it to its endpoint.
@@ -28,7 +29,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     var nodeDrain: (HTTPExchange, _ name: String) -> Void = { exchange, _ in exchange.respond(.starting) }
     /// Returns the cluster's current members.
     var nodesReport: () -> NodesReport = { NodesReport(members: [], loads: [:]) }
-    /// Returns the reason that the coordinator is not ready for batches, or nil if it is ready.
+    /// Returns the reason that the coordinator should get no requests, or nil if it is ready.
     var readinessProblem: () -> Problem? = { nil }
     /// Whether the journal is in PostgreSQL.
     var hasDatabase = false
@@ -120,22 +121,34 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     }
   }
 
+  /// Rejects the header with secrets where a caller could expect it to take effect, but it would not.
+  private func checkSecretsHeader(_ exchange: HTTPExchange, _ route: CoordinatorRoute) throws(Problem) {
+    guard exchange.request.headers.contains(Secrets.header) else { return }
+    switch (route, exchange.request.method) {
+    case (_, "PATCH"), (.schedule, "PUT"):
+      throw .badRequest("The header \(Secrets.header) does not apply here; send `secrets` in the body.")
+    case (.poolItems, _):
+      throw .badRequest("Items have no secrets; send \(Secrets.header) with the batch that takes them.")
+    default: break
+    }
+  }
+
   func accepts(redirectMark: String) -> Bool { redirectMark == environment?.journalID }
 
   func handle(_ exchange: HTTPExchange) {
     let request = exchange.request
     guard let route = CoordinatorRoute(request.pathSegments) else { return exchange.respond(.notFound(request.path)) }
-    let methods = route.template.methods
-    guard methods.contains(request.method) else {
-      let allow = methods.joined(separator: ", ")
-      return exchange.respond(.methodNotAllowed(request.method, request.path, allow: allow))
-    }
+    guard let operation = route.template.operation(for: exchange) else { return }
     guard let environment else {
       guard route == .alive else { return exchange.respond(.starting) }
       return exchange.respond(json: Self.alive)
     }
     if DashboardPage.shouldServe(at: route, by: exchange) { return DashboardPage.respond(to: exchange) }
-    // An ended batch that was evicted from memory must first be loaded from disk.
+    operation.check(exchange) { [self] in loadBatch(exchange, route, environment) }
+  }
+
+  /// Serves the request once its batch is in memory. An ended batch may have been evicted to disk.
+  private func loadBatch(_ exchange: HTTPExchange, _ route: CoordinatorRoute, _ environment: Environment) {
     guard let id = route.batch, registry.isEvicted(id) else { return serve(exchange, route, environment) }
     registry.find(id) { [self] batch in
       // An unreadable batch can still be deleted.
@@ -152,6 +165,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     do throws(Problem) {
       try checkOwner(exchange, route)
       try checkFencing(exchange, route)
+      try checkSecretsHeader(exchange, route)
       // Reject batch requests that would interfere with the queue that the batch belongs to.
       try endpoints.queues.checkSegment(route, method: exchange.request.method)
       if !exchange.request.isSafe, let name = route.batch.flatMap({ registry.definitions[$0]?.name }) {
@@ -184,7 +198,9 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.retryable(let id), _):
       try RetryPreview.start(of: find(id, exchange), registry, exchange)
     case (.clusterEvents, _): endpoints.dashboard.add(exchange)
-    case (.problems, _): exchange.respond(json: endpoints.problems.document)
+    case (.problems, _):
+      endpoints.problems.refreshIfStorageChanged(at: exchange.loop.now)
+      exchange.respond(json: endpoints.problems.document)
     case (.hosts, _): try endpoints.hosts.list(exchange)
     case (.activity(let id), _): endpoints.reports.showActivity(try find(id, exchange), exchange)
     case (.report(let id), _): endpoints.reports.report(try find(id, exchange), exchange)

@@ -1,6 +1,6 @@
 import Clockwork
 
-/// The paths of the coordinator's HTTP API, and the methods that each allows.
+/// The paths of the coordinator's HTTP API.
 ///
 /// A pool is a named collection of input items for tasks. A queue is a long-lived chain of batches that keeps accepting
 /// tasks.
@@ -188,7 +188,7 @@ enum CoordinatorRoute: Equatable {
   }
 
   /// A route without its path parameters, as `/openapi.json` describes it.
-  enum Template: CaseIterable {
+  enum Template: Int, CaseIterable {
     case dashboard, asset, clusterEvents, problems, hosts, activity, report, code, retries, retryable
     case batches, batch, tasks, close, results, summary, errors, retry, events, task, pools, pool, poolItems, poolClose
     case queues, queue, queueTasks, queueResults, queueAck, queueErrors, queueRetry, queueRetryable, schedules, schedule
@@ -243,23 +243,6 @@ enum CoordinatorRoute: Equatable {
       case .ready: "/readyz"
       case .openAPI: "/openapi.json"
       case .login: "/login"
-      }
-    }
-
-    var methods: [String] {
-      switch self {
-      case .batches, .keys: ["GET", "HEAD", "POST"]
-      case .code: ["PUT"]
-      case .batch: ["GET", "HEAD", "PATCH", "DELETE"]
-      case .queue, .schedule: ["GET", "HEAD", "PUT", "PATCH", "DELETE"]
-      case .pool, .task, .queueErrors: ["GET", "HEAD", "DELETE"]
-      case .login, .tasks: ["GET", "HEAD", "POST", "DELETE"]
-      case .queueTasks: ["POST", "DELETE"]
-      case .close, .retry, .poolItems, .poolClose, .queueAck, .queueRetry, .nodeDrain, .takeover: ["POST"]
-      case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
-        .nodes, .node, .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI, .retries, .retryable,
-        .queues, .queueResults, .queueRetryable, .problems, .schedules:
-        ["GET", "HEAD"]
       }
     }
   }

@@ -34,7 +34,8 @@ struct Endpoints {
     let log = service.log
     let memoryBudget = RequestMemoryBudget(memory: memory)
     let quota = AdditionQuota(journal: journal, retention: registry.retentionPolicy)
-    let admission = TaskAddition.Admission(registry: registry, memoryBudget: memoryBudget, quota: quota)
+    let admission = TaskAddition.Admission(
+      registry: registry, memoryBudget: memoryBudget, quota: quota, secrets: service.secrets)
     let taskRenderer = TaskRenderer(dispatcher: dispatcher, keeper: keeper, leases: service.leases, loop: loop)
     let changer = BatchChanger(
       controller: service.controller, secrets: service.secrets, fencing: fencing, journal: journal, log: log)

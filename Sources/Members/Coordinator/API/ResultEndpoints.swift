@@ -63,11 +63,8 @@ final class ResultEndpoints {
 
   /// Responds with the number of results for each value of the field that `?by=` names (`status` by default).
   func summarize(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
-    let fields = RequestQuery(exchange).items.filter { $0.name == "by" }.map { $0.value }
-    let by = fields.first
-    if fields.count > 1 || by?.contains(",") == true {
-      throw .badParameter("by", fields.joined(separator: " and "), "one field, such as value.status")
-    }
+    let by = RequestQuery(exchange)["by"]
+    if let by, by.contains(",") { throw .badParameter("by", by, "one field, such as value.status") }
     var summary = ResultSummary(by: by.map { $0.split(separator: ".").map(String.init) } ?? [])
     let respond = {
       var writer = JSONWriter()

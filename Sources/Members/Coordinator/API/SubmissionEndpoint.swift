@@ -54,6 +54,9 @@ final class SubmissionEndpoint {
       }
       exchange.respond(json: writer.bytes)
     }
+    if let filter = ["state", "segments", "after"].first(where: { RequestQuery(exchange)[$0] != nil }) {
+      throw .badRequest("?\(filter)= cannot be combined with ?idempotency_key=, which finds at most one batch.")
+    }
     // A coordinator with stale data may lack the batch.
     if let refusal = fencing.refusal { throw refusal }
     let scoped = ScopedKey(key, owner: exchange.caller?.name)
@@ -133,18 +136,14 @@ final class SubmissionEndpoint {
     let head = try SubmissionHead(of: .retry, exchange)
     let isListed = try RequestQuery(exchange).flag("listed")
     if isListed { try Self.checkOwner(of: batch, exchange) }
-    // The body is needed only for the list of tasks or for the batch's secrets, which the caller must supply again.
-    guard isListed || !batch.manifest.secretNames.isEmpty else {
-      return try retry(batch, head, nil, exchange)
-    }
     exchange.collectBody(upTo: isListed ? RetryList.maxBodyBytes : CoordinatorLimits.maxChangeBytes) { [self] result in
       do throws(Problem) {
         var head = head
-        let body = try? JSONValue.parse(try result.get())
+        let body = try Self.retryBody(result.mapError { Problem($0) }.get(), isListed: isListed)
         let list = isListed ? try RetryList(body, of: batch) : nil
         // The list counts toward the idempotency check, but the secrets do not.
         if isListed { head.signature += body?.setting("secrets", to: nil).text ?? "" }
-        if let given = body?["secrets"] {
+        if let given = body?["secrets"], !given.isNull {
           head.options.secrets = try BatchOptions.checked(secrets: given, over: head.options.secrets)
         }
         if let name = batch.manifest.secretNames.first(where: { !head.options.secrets.names.contains($0) }) {
@@ -153,6 +152,19 @@ final class SubmissionEndpoint {
         try retry(batch, head, list, exchange)
       } catch { exchange.respond(error) }
     }
+  }
+
+  /// Parses the optional body of a retry. Other fields are refused, because ignoring a filter would retry all tasks.
+  private static func retryBody(_ bytes: [UInt8], isListed: Bool) throws(Problem) -> JSONValue? {
+    let body = bytes.isEmpty ? .null : try JSONValue(body: bytes)
+    guard !body.isNull else { return nil }
+    let fields = ["secrets"] + (isListed ? RetryList.fields : [])
+    guard let members = body.members, members.allSatisfy({ fields.contains($0.key.truncated) }) else {
+      throw .badRequest(
+        "The body must be an object with only secrets and, with ?listed=true, "
+          + "\(RetryList.fields.joined(separator: ", ")). Select tasks with ?status=, ?code= and ?host=.")
+    }
+    return body
   }
 
   /// Continues a retry once its secrets and its optional list of tasks are known, by creating and filling the draft.

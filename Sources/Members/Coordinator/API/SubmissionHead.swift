@@ -60,7 +60,8 @@ struct SubmissionHead {
   }
 
   private static func signature(_ format: BodyFormat, _ query: Query) -> String {
-    let items = query.items.filter { $0.name != "follow" }.map { "\($0.name)=\($0.value)" }.sorted()
+    let ignored = ["follow", RouteOperation.cacheBuster]
+    let items = query.items.filter { !ignored.contains($0.name) }.map { "\($0.name)=\($0.value)" }.sorted()
     // Stored digests depend on these spellings. Interpolating the enum would use reflection, which is slow.
     let name =
       switch format {

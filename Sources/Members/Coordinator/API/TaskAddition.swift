@@ -18,6 +18,8 @@ protocol AdditionTarget {
 
   /// The target's task defaults, as JSON. The request's own defaults take precedence.
   var defaults: [UInt8]? { get }
+  /// The batch whose secrets the tasks will use. Nil if it is not in memory, and the target rejects tasks.
+  var secretsOwner: UUIDv7? { get }
   /// The reason that the target itself currently rejects tasks, regardless of the journal's state.
   var refusal: Problem? { get }
   /// The journal bytes that the target uses and that retention may not delete.
@@ -47,15 +49,25 @@ extension AdditionTarget {
 /// Guarded by: the loop's thread. The `SubmissionReader` that reads the body keeps this object alive, and afterwards
 /// the target does.
 final class TaskAddition: SubmissionReceiver {
-  /// The storage and memory checks that all additions share.
+  /// The checks that all additions share.
   struct Admission {
     let registry: BatchRegistry
     let memoryBudget: RequestMemoryBudget
     let quota: AdditionQuota
+    let secrets: SecretStore
 
     func rejection(to request: Footprint, for target: some AdditionTarget) -> Problem? {
       if let problem = target.refusal ?? registry.rejection(registry.journal) { return problem }
       return quota.admits(request, heldBytes: target.heldBytes) ? nil : target.overQuota
+    }
+
+    /// Throws if the request brings secrets that differ from the target's, with which its tasks would be sent.
+    func check(_ given: Secrets, for target: some AdditionTarget) throws(Problem) {
+      guard !given.isEmpty, let id = target.secretsOwner, !secrets.has(given, for: id) else { return }
+      throw .badRequest(
+        "Added tasks use the secrets of their batch or queue, and \(Secrets.header) differs from those. Nothing was "
+          + "added. Replace them for all its tasks with `ignareo change --secret` or `ignareo queue NAME change "
+          + "--secret`, or submit a batch of its own.")
     }
   }
 
@@ -99,6 +111,7 @@ final class TaskAddition: SubmissionReceiver {
       target.didRefuse(.zero, with: problem)
       throw problem
     }
+    try admission.check(head.options.secrets, for: target)
   }
 
   func start() { SubmissionReader(exchange, head, for: self).start() }

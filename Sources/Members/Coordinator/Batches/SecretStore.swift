@@ -15,6 +15,9 @@ final class SecretStore {
 
   subscript(batch: UUIDv7) -> Secrets? { secrets[batch] }
 
+  /// Whether the batch has each of these secrets, with the same value.
+  func has(_ given: Secrets, for batch: UUIDv7) -> Bool { given.isSubset(of: secrets[batch] ?? Secrets()) }
+
   /// The names of the batch's secrets whose values are neither stored nor in `given`.
   func missingNames(for batch: BatchRecord, given: Secrets? = nil) -> [String] {
     let availableNames = (secrets[batch.id]?.names ?? []) + (given?.names ?? [])

@@ -4,7 +4,6 @@ import Net
 /// The OpenAPI document that a coordinator serves at `GET /openapi.json`.
 enum CoordinatorDescription {
   static func json() -> [UInt8] {
-    OpenAPIDocument(role: "coordinator", version: Release.version).json(
-      routes: CoordinatorRoute.Template.allCases.map { OpenAPIDocument.Route(path: $0.path, methods: $0.methods) })
+    OpenAPIDocument(role: "coordinator", version: Release.version).json(routes: CoordinatorRoute.Template.allCases)
   }
 }

@@ -1,8 +1,8 @@
 /// The causes of the problems that `GET /problems` lists. Among problems of the same severity, an earlier case ranks
 /// first.
 enum ProblemCause: Int, CaseIterable {
-  /// The journal cannot be written, or a certificate has expired.
-  case journal, expiredCertificate
+  /// The journal cannot be written or has reached `--keep`, or a certificate has expired.
+  case journal, storageFull, expiredCertificate
   /// An ejected node gets no tasks, because it cannot connect to targets that its peers can reach. An impaired node has
   /// an error.
   case deadNode, unreachableNode, ejectedNode, impairedNode
@@ -33,6 +33,7 @@ enum ProblemCause: Int, CaseIterable {
     case .retries: "retries"
     case .hostDown: "host_down"
     case .storage: "storage"
+    case .storageFull: "storage_full"
     case .noStandby: "no_standby"
     case .deadLetters: "dead_letters"
     case .blockedSchedule, .failedRun: "schedule"

@@ -27,6 +27,8 @@ final class ProblemWatch {
   private var limits: LimitNotices
   private var members = MemberProblems()
   private var list = ProblemList()
+  /// Whether the coordinator refused batches at the latest refresh.
+  private var wasFull = false
   private var refreshDurations = DurationHistogram()
   /// Whether the journal is in PostgreSQL, where a standby can take over.
   var hasDatabase = false
@@ -70,6 +72,9 @@ final class ProblemWatch {
     return report
   }
 
+  /// `ignareo doctor` fails on full storage, so that problem must agree with what a submission gets at the same time.
+  func refreshIfStorageChanged(at now: Instant) { if wasFull != registry.refusesBatches() { refresh(at: now) } }
+
   private func storageProblems() -> [ClusterProblem] {
     var problems: [ClusterProblem] = []
     if let cause = dispatcher.backpressureReason ?? registry.journal.engine.failure?.text {
@@ -80,7 +85,15 @@ final class ProblemWatch {
           message: "nothing new is sent: \(text). Batches continue by themselves when the journal can be written"
         ) { $0.member("text", text) })
     }
-    if case let usage = StorageUsage(registry), usage.isFillingUp {
+    let usage = StorageUsage(registry)
+    wasFull = registry.refusesBatches()
+    if wasFull {
+      problems.append(
+        ClusterProblem(
+          .storageFull, .error, of: .cluster,
+          message: "new batches are refused, because running or unread batches and pools use all of --keep. Read or "
+            + "cancel a batch, drop an unused pool, or raise --keep", fields: usage.write))
+    } else if usage.isFillingUp {
       problems.append(
         ClusterProblem(
           .storage, .warning, of: .cluster,

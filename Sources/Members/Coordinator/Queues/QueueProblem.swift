@@ -21,10 +21,6 @@ enum QueueProblem {
       instance: "/queues/\(name)")
   }
 
-  static let filterInBody = Problem.badRequest(
-    "This route takes no body, and nothing was changed. Select dead letters in the query, with ?status=, ?code= and "
-      + "?host=, and change secrets with PATCH /queues/{name}.")
-
   static let draining = Problem(
     status: 503, code: "draining", title: "The coordinator is draining",
     detail: "It is shutting down and accepts no more queues or tasks. Queues are kept; retry after it restarts.",

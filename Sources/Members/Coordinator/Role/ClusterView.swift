@@ -103,8 +103,8 @@ final class ClusterView: @unchecked Sendable {
       nodesReport: { self.nodes.report },
       readinessProblem: {
         if let conflict = self.membership.nameConflict { return .nameTaken(conflict) }
-        if let failure = self.service.journal.engine.failure { return .unready(failure) }
-        return self.service.registry.refusesBatches() ? .full : nil
+        // A coordinator that has reached `--keep` stays ready, because reads and cancellations free its space.
+        return self.service.journal.engine.failure.map { .unready($0) }
       }, hasDatabase: groupMetrics.hosts != nil, journalID: journalID)
   }
 

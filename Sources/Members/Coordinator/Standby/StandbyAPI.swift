@@ -4,8 +4,8 @@ import JSON
 import Messages
 import Net
 
-/// The HTTP API of a standby coordinator. It serves its own health, status and metrics, forwards requests that add
-/// tasks to a queue, and redirects everything else to the active coordinator.
+/// The HTTP API of a standby coordinator. It serves its own health, status and metrics, forwards writes to the active
+/// coordinator, and redirects everything else to it.
 ///
 /// Guarded by: the loop's thread, on which the server calls it.
 final class StandbyAPI: HTTPHandler, @unchecked Sendable {
@@ -34,46 +34,45 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   func handle(_ exchange: HTTPExchange) {
     let request = exchange.request
     guard let route = CoordinatorRoute(request.pathSegments) else { return exchange.respond(.notFound(request.path)) }
-    let methods = route.template.methods
-    guard methods.contains(request.method) else {
-      return exchange.respond(.methodNotAllowed(request.method, request.path, allow: methods.joined(separator: ", ")))
-    }
+    guard let operation = route.template.operation(for: exchange) else { return }
     if route == .alive { return exchange.respond(json: Array(#"{"status":"alive"}"#.utf8)) }
     guard let name else { return exchange.respond(.starting) }
     switch route {
-    case .status: exchange.respond(json: status(name))
+    case .status: operation.check(exchange) { [self] in exchange.respond(json: status(name)) }
     case .metrics: exchange.respondMetrics(write)
-    case .openAPI: exchange.respond(json: description)
+    case .openAPI: operation.check(exchange) { [self] in exchange.respond(json: description) }
     case .ready: exchange.respond(problem(status: 503))
-    case .queueTasks where request.methodIs("POST"): forward(exchange)
-    default: redirect(exchange, to: activeURL())
+    // A login's cookie must come from the server whose pages the browser will load.
+    case .login: refer(exchange, status: 307)
+    default: if request.isSafe { refer(exchange, status: 307) } else { forward(exchange) }
     }
   }
 
   private func forward(_ exchange: HTTPExchange) {
-    // Never forward a request twice, because two standbys may each consider the other active.
-    guard !exchange.request.headers.contains(ForwardedRequest.header) else { return redirect(exchange, to: nil) }
-    // Redirect a client that authenticated with a certificate rather than a token, because a certificate cannot be
-    // forwarded.
-    // `hasNoRoute` means that this standby cannot connect to the active coordinator, although the client may.
-    guard let active = activeURL(), let forwarder, !forwarder.hasNoRoute, exchange.caller?.hasToken != false else {
-      return redirect(exchange, to: activeURL())
-    }
-    var problem = problem(status: 503)
-    forwarder.forward(exchange, to: active) { cause in
-      problem.detail = "Nothing was added, because forwarding to the active coordinator at \(active) failed: \(cause)."
-      return problem
-    }
+    let refuse = { [self] (cause: String) in refer(exchange, status: 503, becauseForwardingFailed: cause) }
+    // Two standbys may each consider the other active.
+    guard !exchange.request.headers.contains(ForwardedRequest.header) else { return refuse("it was forwarded before") }
+    guard exchange.caller?.hasToken != false else { return refuse("a client certificate cannot be passed on") }
+    guard let active = activeURL(), let forwarder else { return refer(exchange, status: 503) }
+    forwarder.forward(exchange, to: active, refuse: refuse)
   }
 
-  private func redirect(_ exchange: HTTPExchange, to active: String?) {
+  /// Responds with the active coordinator's `Location`, or with a plain 503 if none is known. A write gets 503, because
+  /// `curl -f` would take a 307 for success.
+  private func refer(_ exchange: HTTPExchange, status: Int, becauseForwardingFailed cause: String? = nil) {
     // Close the connection, because through a TCP load balancer the client's next connection may reach the active
     // coordinator.
     exchange.closeAfterResponse()
-    guard let active else { return exchange.respond(problem(status: 503)) }
-    var headers: HTTPHeaders = ["Location": active + exchange.request.pathAndQuery]
-    headers[RedirectMark.fieldName] = journalID
-    exchange.respond(problem(status: 307), headers: headers)
+    guard let active = activeURL() else { return exchange.respond(problem(status: 503)) }
+    var problem = problem(status: status)
+    if let cause {
+      problem.detail =
+        "Nothing was changed. Send the request to the active coordinator at \(active), because it could "
+        + "not be forwarded: \(cause)."
+    }
+    problem.headers["Location"] = active + exchange.request.pathAndQuery
+    if status == 307 { problem.headers[RedirectMark.fieldName] = journalID }
+    exchange.respond(problem)
   }
 
   private func problem(status: Int) -> Problem {

@@ -50,6 +50,9 @@ package final class NodesEndpoint: @unchecked Sendable {
       ownResources: ownResources?.latest)
   }
 
+  package static let operations = RouteOperation.reads(
+    ["find"] + NodesPaging.parameters, lists: ["state", "role", "tag"])
+
   /// Handles `GET /nodes`. Responds with JSON, or with HTML if the `Accept` header prefers it.
   package func respond(to exchange: HTTPExchange) {
     let (filter, paging): (NodesFilter, NodesPaging)

@@ -23,13 +23,8 @@ package struct NodesFilter: Equatable, Sendable {
     self.tags = tags
   }
 
-  /// - Throws: if a parameter, state or role is unknown, or a tag has no `=`. Returning an empty or unfiltered list
-  ///   instead would hide the typo.
+  /// - Throws: if a state or role is unknown, or a tag has no `=`. Returning an empty list instead would hide the typo.
   package init(_ query: Query) throws(NodesFilterError) {
-    let known = ["state", "role", "tag", "find"] + NodesPaging.parameters
-    if let unknown = query.items.first(where: { !known.contains($0.name) }) {
-      throw NodesFilterError(text: "'\(unknown.name)' is not a valid filter; known: \(known.joined(separator: ", "))")
-    }
     states = try Self.names(query, "state", of: MemberState.allCases.map { "\($0)" })
     roles = try Self.names(query, "role", of: MemberRole.allCases.map(\.rawValue) + ["other"])
     tags = query.values("tag")

@@ -69,13 +69,8 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   package func handle(_ exchange: HTTPExchange) {
     let request = exchange.request
     guard let route = NodeRoute(request.pathSegments) else { return exchange.respond(.notFound(request.path)) }
-    let methods = route.template.methods
     exchange.routeIndex = route.template.rawValue
-    guard methods.contains(request.method) else {
-      let allow = methods.joined(separator: ", ")
-      return exchange.respond(.methodNotAllowed(request.method, request.path, allow: allow))
-    }
-    dispatch(exchange, route)
+    route.template.operation(for: exchange)?.check(exchange) { [self] in dispatch(exchange, route) }
   }
 
   package func role(for request: HTTPRequestHead) -> AccessRole? {

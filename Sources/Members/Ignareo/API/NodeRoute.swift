@@ -1,4 +1,4 @@
-/// The routes of a node's HTTP API, and the methods that each route allows.
+/// The routes of a node's HTTP API.
 enum NodeRoute: Equatable {
   case tasks
   case task(String)
@@ -106,21 +106,6 @@ enum NodeRoute: Equatable {
       case .metrics: "/metrics"
       case .openAPI: "/openapi.json"
       case .login: "/login"
-      }
-    }
-
-    var methods: [String] {
-      switch self {
-      case .tasks, .keys: ["GET", "HEAD", "POST"]
-      case .shards: ["GET", "HEAD", "POST", "PATCH"]
-      case .task: ["GET", "HEAD", "DELETE"]
-      case .login: ["GET", "HEAD", "POST", "DELETE"]
-      case .socket: ["GET"]
-      case .claims: ["GET", "POST"]
-      case .code: ["GET", "PUT"]
-      case .drain, .nodeDrain, .leases: ["POST"]
-      case .shard: ["GET", "DELETE"]
-      case .taskTypes, .nodes, .node, .status, .alive, .ready, .metrics, .openAPI: ["GET", "HEAD"]
       }
     }
   }

@@ -12,8 +12,7 @@ enum NodeDescription {
       document.add(schema: "Task.\(type.name)", task(of: type))
     }
     document.add(schema: "Task", anyTask(types))
-    return document.json(
-      routes: NodeRoute.Template.allCases.map { OpenAPIDocument.Route(path: $0.path, methods: $0.methods) })
+    return document.json(routes: NodeRoute.Template.allCases)
   }
 
   // MARK: Task types

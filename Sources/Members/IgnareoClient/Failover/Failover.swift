@@ -135,6 +135,11 @@ struct Failover {
       return true
     }
     let rejection = ClientError(response, from: url)
+    // A standby that cannot forward a write names the active coordinator, as in a redirect.
+    if rejection.code == "standby", let location = response.headers["Location"] {
+      try redirect(to: location, from: url)
+      return false
+    }
     // An in-process coordinator has no standby, so only these two errors are worth a retry.
     if client.isInProcess, !["starting", "key_in_use"].contains(rejection.code) { throw rejection }
     let isProxyError = (502...504).contains(response.status) && rejection.code == nil

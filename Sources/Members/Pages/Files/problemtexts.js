@@ -2,6 +2,7 @@
 
 export const problemTexts = {
   headline_journal: ["The journal cannot be written", "无法写入日志"],
+  headline_storage_full: ["The storage is full", "存储空间已满"],
   headline_storage: ["The storage is filling up", "存储空间即将用尽"],
   headline_dead: ["{nodes} dead", "{nodes}失联"],
   headline_suspect: ["{nodes} not responding", "{nodes}无响应"],
@@ -41,6 +42,7 @@ export const problemTexts = {
 /** There is no English counterpart, because in English the dashboard shows the coordinator's `message`. */
 export const chineseProblems = {
   journal: "无法写入日志，暂不发送新任务：{text}",
+  storage_full: "运行中或未读取的批次和池已用完 --keep（{keep}），新批次会被拒绝。请读取或取消批次、删除不用的池，或调高 --keep",
   storage: "运行中的批次和池占用了 --keep（{keep}）的 {share}。请关闭长期运行的批次和池，或调高 --keep",
   dead: "{node} 已判定失联。请查看其日志并重启",
   suspect: "{node} 对探测无响应，占有 {tasks}。请检查其机器和网络",

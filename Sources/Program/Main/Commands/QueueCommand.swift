@@ -21,8 +21,8 @@ enum QueueCommand {
       "ignareo queue orders retry --code connect",
     ],
     details: """
-      create: repeating it with the same options is harmless. Without --hold, the coordinator's --keep deletes old \
-      results, read or not.
+      create: repeating it with the same options only replaces the values of --secret. Without --hold, the \
+      coordinator's --keep deletes old results, read or not.
       add: FILE and its flags are as for `ignareo add`. It is added atomically, at most 64 MiB per call. An \
       --idempotency-key is certain to be remembered only in the two newest batches.
       results: prints one result per line (NDJSON). With --cursor it continues after the last page that it printed, \

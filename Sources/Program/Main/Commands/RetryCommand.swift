@@ -133,7 +133,7 @@ struct RetryPlan: Sendable {
 
   /// Warns if some of the tasks may already have taken effect and, in a terminal, asks the user whether to continue.
   private func confirm(_ client: ClusterClient) async throws(Failure) {
-    var request = client.request(options.appended(to: "/batches/\(id)/retryable?\(query)"))
+    var request = client.request("/batches/\(id)/retryable?\(query)")
     // Disable the timeout, because the coordinator has to read every result of the batch.
     request.timeout = nil
     do throws(Failure) {

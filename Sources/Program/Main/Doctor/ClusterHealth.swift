@@ -61,7 +61,7 @@ enum ClusterHealth {
   }
 
   static func ready(_ base: String, _ status: Int, _ body: [UInt8]) -> Diagnosis {
-    guard status != 200 else { return .ok("coordinator", "\(base) accepts batches") }
+    guard status != 200 else { return .ok("coordinator", "\(base) is ready") }
     let detail = (try? JSONValue.parse(body))?["detail"]?.string
     return .failed(
       "coordinator", "\(base) responds with \(status)",
@@ -104,8 +104,8 @@ enum ClusterHealth {
     }
   }
 
-  /// Converts the problems that no other check covers. They are only advice and never fail the command, because scripts
-  /// depend on its exit status, and tasks without a node are normal in a cluster that scales from zero.
+  /// Converts the problems that no other check covers. Only full storage fails the command. The others are advice,
+  /// because scripts depend on its exit status, and tasks without a node are normal in a cluster that scales from zero.
   ///
   /// - Parameters:
   ///   - response: the body of `GET /problems`.
@@ -118,6 +118,7 @@ enum ClusterHealth {
       guard text("kind") != "certificate", text("kind") != "node" || !reported.contains(text("subject")) else {
         return nil
       }
+      if text("kind") == "storage_full" { return .failed("storage", "the coordinator is full", text("message")) }
       return .advice("problem", "\(text("subject")): \(text("kind")) (\(text("severity")))", text("message"))
     }
     guard let omitted = response["omitted"]?.int, omitted > 0 else { return others }

@@ -127,7 +127,7 @@ enum QueueAction: Sendable {
     return try await client.using("queues") { () throws(Failure) in
       switch self {
       case .show: return try await client.fetchJSON(path)
-      case .create(let options): return try await create(path, options, client)
+      case .create(let options): return try await client.fetchJSON(client.request(path, method: "PUT", json: options))
       case .add(let plan): return try await plan.send(to: .queue(name), client)
       case .change(let body): return try await change(path, body, client)
       case .results(let options): try await QueueReader(of: name, options, client).run()
@@ -137,15 +137,6 @@ enum QueueAction: Sendable {
       }
       return nil
     }
-  }
-
-  private func create(_ path: String, _ options: JSONValue, _ client: ClusterClient) async throws(Failure) -> JSONValue
-  {
-    let response = try await client.send(client.request(path, method: "PUT", json: options))
-    if response.status == 200, options["secrets"] != nil {
-      Terminal.say("the queue exists, and keeps its secrets; `ignareo queue NAME change --secret …` replaces them")
-    }
-    return try client.json(response)
   }
 
   private func change(_ path: String, _ body: JSONValue, _ client: ClusterClient) async throws(Failure) -> JSONValue {

@@ -52,6 +52,8 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
     try Secrets(values.merging(newer.values) { $1 })
   }
 
+  package func isSubset(of other: Secrets) -> Bool { values.allSatisfy { other.values[$0.key] == $0.value } }
+
   package func removing(_ names: Set<String>) -> Secrets {
     var rest = self
     for name in names { rest.values[name] = nil }

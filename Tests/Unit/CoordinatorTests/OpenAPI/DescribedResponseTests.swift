@@ -106,7 +106,7 @@ struct DescribedResponseTests {
       let path = try #require(open.headers["Location"])
       await coordinator.service.drain()
       for call in ["/batches", "\(path)/tasks", "/pools/p/items", "/queues/q/tasks", "/queues/q/retry"] {
-        #expect(try await coordinator.send("POST", call, body: "[]").status == 503)
+        #expect(try await coordinator.send("POST", call, body: "{}").status == 503)
       }
       #expect(try await coordinator.get("/readyz").status == 503)
       #expect(try await coordinator.get("/openapi.json").status == 200)
@@ -269,7 +269,7 @@ private final class RouteExerciser: @unchecked Sendable {
     try await ask("POST", "\(batch)/tasks", #"[{"task":"echo"}]"#, is: 409)
     let closed = try await ask("POST", "/batches", #"{"tasks":[{"task":"echo"}]}"#, is: 202)
     try await ask("POST", "\(closed)/close", is: 409)
-    for path in ["tasks", "close"] { try await ask("POST", "/batches/\(unknownID)/\(path)", "[]", is: 404) }
+    for path in ["tasks", "close"] { try await ask("POST", "/batches/\(unknownID)/\(path)", "{}", is: 404) }
   }
 
   func exerciseCodeAndCancellation() async throws {

@@ -3,6 +3,7 @@ import Contract
 import HTTP
 import JSON
 import Messages
+import Net
 import Testing
 
 @testable import Coordinator
@@ -20,6 +21,20 @@ struct OpenAPITests {
       let parts = template.path.split(separator: "/").map { $0.hasPrefix("{") ? Self.id : String($0) }
       #expect(CoordinatorRoute(parts)?.template == template)
     }
+  }
+
+  @Test("each operation declares exactly the query parameters and the body that are described")
+  func input() {
+    var unchecked: Set<String> = []
+    for template in CoordinatorRoute.Template.allCases {
+      for operation in template.operations {
+        let flaws = api.inputFlaws(
+          operation.method, template.path, parameters: operation.parameters, takesBody: operation.takesBody)
+        #expect(flaws == [])
+        if operation.parameters == nil { unchecked.insert(template.path) }
+      }
+    }
+    #expect(unchecked == ["/", "/assets/{name}", "/healthz", "/readyz", "/metrics", "/login"])
   }
 
   @Test("every operation has a unique ID, a summary and a success response")

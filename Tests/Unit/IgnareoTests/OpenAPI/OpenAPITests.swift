@@ -1,5 +1,6 @@
 import Contract
 import JSON
+import Net
 import Testing
 
 @testable import Ignareo
@@ -29,6 +30,20 @@ struct OpenAPITests {
       let parts = template.path.split(separator: "/").map { $0.hasPrefix("{") ? "x" : String($0) }
       #expect(NodeRoute(parts)?.template == template)
     }
+  }
+
+  @Test("each operation declares exactly the query parameters and the body that are described")
+  func input() {
+    var unchecked: Set<String> = []
+    for template in NodeRoute.Template.allCases {
+      for operation in template.operations {
+        let flaws = api.inputFlaws(
+          operation.method, template.path, parameters: operation.parameters, takesBody: operation.takesBody)
+        #expect(flaws == [])
+        if operation.parameters == nil { unchecked.insert(template.path) }
+      }
+    }
+    #expect(unchecked == ["/healthz", "/readyz", "/metrics", "/login"])
   }
 
   @Test("every operation has a unique ID, a summary and a success response")

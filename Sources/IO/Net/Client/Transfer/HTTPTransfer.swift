@@ -84,6 +84,9 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     machine.clock.pauseIdleTimeout()
   }
 
+  /// Lets the server be silent for any time from now on.
+  package func endIdleTimeout() { machine.clock.endIdleTimeout() }
+
   package func resume() {
     client.loop.assertCurrent()
     guard machine.isActive, exchange(&isPausedByOwner, with: false) else { return }

@@ -10,7 +10,7 @@ struct TransferClock {
   }
 
   private let timeout: Duration?
-  private let idleTimeout: Duration?
+  private var idleTimeout: Duration?
   /// The start of the total timeout, shifted forward by the time that the clock has been stopped.
   private var startedAt: Instant
   /// The start of the idle timeout. Nil while that timeout is paused: when the caller stops reading the response body,
@@ -50,6 +50,7 @@ struct TransferClock {
   }
 
   mutating func recordActivity(at now: Instant) { if lastActivity != nil { lastActivity = now } }
+  mutating func endIdleTimeout() { idleTimeout = nil }
   mutating func pauseIdleTimeout() { lastActivity = nil }
   mutating func resumeIdleTimeout(at now: Instant) { lastActivity = now }
 }

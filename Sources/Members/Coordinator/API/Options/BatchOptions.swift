@@ -19,17 +19,6 @@ package struct BatchOptions: Sendable {
     case items
 
     var acceptsDefaults: Bool { self != .retry && self != .items }
-
-    /// The query parameters that are accepted, but not decoded here.
-    var otherParameters: [String] {
-      switch self {
-      case .queue: ["hold"]
-      case .retry: RetryChoice.filters + ["index", "new", "resendable", "listed"]
-      // They have no effect, but released coordinators accept them.
-      case .addition: ["inherit", "retries"]
-      case .batch, .items: []
-      }
-    }
   }
 
   /// Whether the response streams the batch's results.
@@ -60,15 +49,13 @@ package struct BatchOptions: Sendable {
 
   static let all: [BatchOption] = [
     BatchOption("follow", \.follows, query: [.batch]),
-    BatchOption("open", \.isOpen, query: [.batch, .queue], body: [.batch, .queue]),
-    BatchOption("name", \.name, query: [.batch, .queue, .retry], body: [.batch, .queue], check: checked(name:)),
+    BatchOption("open", \.isOpen, query: [.batch], body: [.batch, .queue]),
+    BatchOption("name", \.name, query: [.batch, .retry], body: [.batch, .queue], check: checked(name:)),
     BatchOption("default name", \.defaultName, header: "Ignareo-Default-Name", check: checked(name:)),
     BatchOption("callback_url", \.callbackURL, query: [.batch], body: [.batch], check: checked(callbackURL:)),
     BatchOption("results_to", \.resultsTo, query: [.batch], body: [.batch], check: checked(resultsTo:)),
-    // An addition's `stop_after` has no effect, but released coordinators accept it.
     BatchOption(
-      "stop_after", \.stopAfter, in: BatchChange.stopAfterRange, query: [.batch, .queue, .addition],
-      body: [.batch, .queue]),
+      "stop_after", \.stopAfter, in: BatchChange.stopAfterRange, query: [.batch, .queue], body: [.batch, .queue]),
     BatchOption("inherit", \.inherit, query: [.batch, .retry]),
     BatchOption("retries", \.hasRetryLinks, query: [.batch]),
     BatchOption("reuse", \.reuse, in: PoolLimits.reuseRange, query: [.items]),
@@ -84,8 +71,7 @@ package struct BatchOptions: Sendable {
   ]
 
   static func names(inQueryOf request: Request) -> [String] {
-    all.filter { $0.query.contains(request) }.map(\.name) + request.otherParameters
-      + (request.acceptsDefaults ? TaskFields.defaultable : [])
+    all.filter { $0.query.contains(request) }.map(\.name) + (request.acceptsDefaults ? TaskFields.defaultable : [])
   }
 
   static func names(inBodyOf request: Request) -> [String] { all.filter { $0.body.contains(request) }.map(\.name) }
@@ -95,17 +81,10 @@ package struct BatchOptions: Sendable {
   // MARK: Decoding
 
   init(of request: Request, _ query: Query, _ headers: HTTPHeaders) throws(Problem) {
-    let query = RequestQuery(Query(items: query.items.filter { !request.otherParameters.contains($0.name) }))
-    // An addition may mention an option of a batch without setting it, as in `?open=false`.
-    let parameters = Self.all.filter { $0.query.contains(request == .addition ? .batch : request) }
-    for option in parameters {
-      if let value = try option.value(in: query) { try option.decode(&self, value) }
-      guard option.query.contains(request) || option.encode(self) == nil else {
-        throw .badRequest(
-          "?\(option.name)= applies only to POST /batches; this endpoint accepts tasks and their defaults.")
-      }
+    for option in Self.all where option.query.contains(request) {
+      if let value = try option.value(in: RequestQuery(query)) { try option.decode(&self, value) }
     }
-    defaults = try Self.defaults(query.items.filter { item in !parameters.contains { $0.name == item.name } }, request)
+    if request.acceptsDefaults { defaults = try Self.defaults(in: query) }
     for option in Self.all where request != .items {
       if let value = try option.value(in: headers) { try option.decode(&self, value) }
     }
@@ -124,13 +103,8 @@ package struct BatchOptions: Sendable {
     return true
   }
 
-  /// Parses the query parameters that are no options as task defaults.
-  private static func defaults(_ items: [Query.Item], _ request: Request) throws(Problem) -> TaskFields? {
-    let members = try items.map { item throws(Problem) in
-      guard request.acceptsDefaults, TaskFields.defaultable.contains(item.name) else {
-        let known = names(inQueryOf: request).joined(separator: ", ")
-        throw .badRequest("?\(item.name)= is not a known parameter; this request accepts \(known).")
-      }
+  private static func defaults(in query: Query) throws(Problem) -> TaskFields? {
+    let members = try query.items.filter { TaskFields.defaultable.contains($0.name) }.map { item throws(Problem) in
       // String fields are taken literally, and all others are JSON.
       if ["task", "id", "key", "start_at"].contains(item.name) { return (item.name, JSONValue.string(item.value)) }
       guard let value = try? JSONValue.parse(item.value) else { throw .badParameter(item.name, item.value, "JSON") }

@@ -21,12 +21,7 @@ struct DeadLetterReport {
     self.fencing = fencing
   }
 
-  func listErrors() throws(Problem) {
-    // Reject filters instead of ignoring them. A client could mistake the list for a preview of what a `DELETE` of the
-    // same URL would discard.
-    if let filter = RequestQuery(exchange).items.first(where: { RetryChoice.filters.contains($0.name) }) {
-      throw .badRequest("?\(filter.name)= does not apply here; GET /queues/{name}/retryable counts what it selects.")
-    }
+  func listErrors() {
     let scan = DeadLetterScan(of: queue, exchange, fencing) { [redacts = exchange.needsRedaction] deadLetter in
       // Drop the result's value, which the summary does not need. Mask credentials if the caller may not see them.
       let result = deadLetter.result.setting("value", to: nil)

@@ -51,6 +51,7 @@ struct QueueAddition: AdditionTarget {
   }
 
   var defaults: [UInt8]? { queue.defaults }
+  var secretsOwner: UUIDv7? { queue.current?.id }
 
   /// The reason why the queue accepts no tasks now, if any.
   var refusal: Problem? {

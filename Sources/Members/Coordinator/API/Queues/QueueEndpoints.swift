@@ -57,12 +57,8 @@ final class QueueEndpoints {
     case (.queueTasks(let name), _): try add(to: name, exchange)
     case (.queueResults(let name), _): try results(of: name, exchange)
     case (.queueAck(let name), _): try acknowledge(name, exchange)
-    case (.queueErrors(let name), "DELETE"):
-      try removeDeadLetters(of: name, exchange) { removal, _ throws(Problem) in try removal.discard() }
-    case (.queueRetry(let name), _):
-      try removeDeadLetters(of: name, exchange) { [self] removal, queue throws(Problem) in
-        try removal.retry(through: addition(to: queue, exchange), admission)
-      }
+    case (.queueErrors(let name), "DELETE"): try deadLetterRemoval(in: find(name, exchange), exchange).discard()
+    case (.queueRetry(let name), _): try retry(name, exchange)
     case (.queueErrors(let name), _): try DeadLetterReport(of: find(name, exchange), exchange, fencing).listErrors()
     case (.queueRetryable(let name), _):
       try DeadLetterReport(of: find(name, exchange), exchange, fencing).previewRetry()
@@ -134,11 +130,16 @@ final class QueueEndpoints {
     }
   }
 
-  /// Responds to a `PUT` with the queue, or throws if the queue exists with different options.
+  /// Responds to a `PUT` with the queue, or throws if the queue exists with different options. The values of its
+  /// secrets are not options: they are replaced, so that a rotated key takes effect.
   private func confirm(_ name: String, _ options: QueueOptions, isNew: Bool, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
     // The queue stores a hash of the options that it was created with.
     guard queue.membership.optionsDigest == options.digest else { throw QueueProblem.optionsMismatch(name) }
+    let secrets = options.configuration.secrets
+    guard isNew || queue.unfinished.allSatisfy({ admission.secrets.has(secrets, for: $0.id) }) else {
+      return try apply(ChangeDocument(secrets: secrets), to: queue, exchange)
+    }
     exchange.respond(
       status: isNew ? 201 : 200, headers: ["Location": "/queues/\(name)"], json: QueueDocument(queue, dispatcher).bytes)
   }
@@ -146,12 +147,14 @@ final class QueueEndpoints {
   private func change(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
     try exchange.requireJSONBody()
-    withBody(exchange) { [dispatcher, changer] body throws(Problem) in
-      guard !queue.isDropped else { throw QueueProblem.missing(name) }
-      let document = try ChangeDocument(body, of: .queue)
-      let request = ChangeRequest(document: document, exchange: exchange) { queue.unfinished }
-      try changer.start(request, auditedAs: .queue(name)) { QueueDocument(queue, dispatcher).bytes }
+    withBody(exchange) { [self] body throws(Problem) in try apply(ChangeDocument(body, of: .queue), to: queue, exchange)
     }
+  }
+
+  private func apply(_ document: ChangeDocument, to queue: QueueRecord, _ exchange: HTTPExchange) throws(Problem) {
+    guard !queue.isDropped else { throw QueueProblem.missing(queue.name) }
+    let request = ChangeRequest(document: document, exchange: exchange) { queue.unfinished }
+    try changer.start(request, auditedAs: .queue(queue.name)) { [dispatcher] in QueueDocument(queue, dispatcher).bytes }
   }
 
   /// Deletes a queue. Responds once its segments are deleted. If cancelling them takes long, responds shortly after the
@@ -191,28 +194,22 @@ final class QueueEndpoints {
       .start()
   }
 
-  /// Refuses a body that says anything, because ignoring a filter in it would select every dead letter.
-  private func removeDeadLetters(
-    of name: String, _ exchange: HTTPExchange,
-    _ start: @escaping (DeadLetterRemoval, QueueRecord) throws(Problem) -> Void
-  ) throws(Problem) {
-    _ = try find(name, exchange)
-    withBody(exchange) { [self] body throws(Problem) in
-      guard body.isEmpty || ["{}", "null"].contains((try? JSONValue.parse(body))?.compacted.text) else {
-        throw QueueProblem.filterInBody
-      }
-      let queue = try find(name, exchange)
-      try start(DeadLetterRemoval(in: queue, exchange, journal: journal, fencing: fencing, log: log), queue)
-    }
+  /// Adds the selected dead letters to the queue again.
+  private func retry(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
+    let queue = try find(name, exchange)
+    let addition = addition(to: queue, exchange)
+    try admission.check(BatchOptions(of: .addition, Query(), exchange.request.headers).secrets, for: addition)
+    try deadLetterRemoval(in: queue, exchange).retry(through: addition, admission)
+  }
+
+  private func deadLetterRemoval(in queue: QueueRecord, _ exchange: HTTPExchange) throws(Problem) -> DeadLetterRemoval {
+    try DeadLetterRemoval(in: queue, exchange, journal: journal, fencing: fencing, log: log)
   }
 
   /// Responds with the page of results after the `?after=` cursor. With `?wait=`, it long-polls if there are none yet.
   private func results(of name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
     let query = RequestQuery(exchange)
-    if let other = query.items.first(where: { !["after", "wait"].contains($0.name) }) {
-      throw .badRequest("?\(other.name)= is not a known parameter; a queue's results accept ?after= and ?wait=.")
-    }
     let wait = query["wait"] ?? "0"
     guard let seconds = Double(wait), (0...Self.maxWaitSeconds).contains(seconds) else {
       throw .badParameter("wait", wait, "from 0 to \(Int(Self.maxWaitSeconds)) seconds")

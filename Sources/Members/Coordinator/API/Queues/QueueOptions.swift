@@ -19,8 +19,6 @@ struct QueueOptions {
   init(of name: String, _ exchange: HTTPExchange, body: [UInt8]) throws(Problem) {
     let query = RequestQuery(exchange)
     let value = try Self.parse(body, exchange)
-    let allowed = Self.fields + BatchOptions.names(inQueryOf: .queue)
-    if let other = query.items.first(where: { !allowed.contains($0.name) }) { throw Self.unsupported(other.name) }
     if let other = value.members?.first(where: { !Self.fields.contains($0.key.string) && !$0.value.isNull }) {
       throw Self.unsupported(other.key.string)
     }

@@ -25,7 +25,9 @@ struct RetryChoice: Sendable {
   /// How many tasks of a segment are skipped because its queue has retried or discarded them.
   var removedByQueue: Int { alreadyRetried?.byQueue.count ?? 0 }
 
+  /// The query parameters that take lists. Only these apply to dead letters.
   static let filters = ["status", "code", "host"]
+  static let parameters = ["index", "new", "resendable"]
   private static let statusesByName: [String: TaskState] = [
     "error": .error, "cancelled": .cancelled, "unknown": .unknown,
   ]
@@ -67,11 +69,7 @@ struct RetryChoice: Sendable {
     self.hosts = hosts.isEmpty ? nil : hosts
   }
 
-  /// For a queue's dead letters. A misspelled filter would select all of them, so no other parameter is allowed.
   init(ofDeadLetters query: RequestQuery) throws(Problem) {
-    if let other = query.items.first(where: { !Self.filters.contains($0.name) }) {
-      throw .badRequest("?\(other.name)= is not a known parameter; dead letters accept ?status=, ?code= and ?host=.")
-    }
     try self.init(query, RetriedFailures([]))
     guard statuses == [.cancelled] else { return }
     throw .badParameter("status", "cancelled", "error or unknown, because a cancelled task is no dead letter")

@@ -4,6 +4,7 @@ import Net
 
 /// The body of a retry request with `?listed=true`: the indexes of the tasks to retry, and optional changes to them.
 struct RetryList {
+  static let fields = ["indexes", "amend", "amend_args"]
   static let maxBodyBytes = 2 << 20
   private static let maxIndexes = 100_000
 

@@ -91,9 +91,6 @@ final class ScheduleEndpoints {
 
   private func put(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     try exchange.requireJSONBody()
-    if let item = RequestQuery(exchange).items.first {
-      throw .badRequest("?\(item.name)= is not a known parameter; the options of a schedule are in its body.")
-    }
     let zone = schedules[name]?.definition.options.zone
     exchange.collectBody(upTo: 2 * CoordinatorLimits.maxScheduledBytes) { [self] collected in
       let parse: @Sendable () -> Result<ScheduleRequest, Problem> = {

@@ -4,43 +4,43 @@ import Loop
 import Messages
 import Net
 
-/// One request to add tasks to a queue, which a standby coordinator streams to the active coordinator. The standby
-/// relays the response to the client, and never retries the request.
+/// One write, which a standby coordinator streams to the active coordinator. The standby streams the response to the
+/// client, and never retries the request.
 ///
 /// Guarded by: the loop's thread.
 final class ForwardedRequest {
   /// Marks a request that must not be forwarded again.
   static let header = "Ignareo-Forwarded-By"
 
-  private static let requestHeaders = [
-    "Authorization", "Cookie", "Idempotency-Key", "Content-Type", "Content-Encoding", TraceParent.field, Secrets.header,
-  ]
+  private static let requestHeaders =
+    ["Authorization", "Cookie", "Idempotency-Key", "Content-Type", "Content-Encoding", TraceParent.field]
+    + BatchOptions.all.compactMap(\.header)
   private static let responseHeaders = [
-    "Content-Type", "Location", "Retry-After", "WWW-Authenticate", "Accept-Encoding",
+    "Content-Type", "Location", "Retry-After", "WWW-Authenticate", "Accept-Encoding", "Cache-Control",
   ]
-  private static let maxResponseBytes = 1 << 20
+  /// How long the active coordinator may be silent before its response begins.
+  private static let idleTimeout = Duration.seconds(60)
   /// Roughly how many bytes an upload buffers before reading from the client is paused.
   private static let bufferBytes = 320 << 10
 
   private let exchange: HTTPExchange
-  /// Builds the error response from a cause. Used only if the tasks were certainly not added.
-  private let makeRefusal: (String) -> Problem
+  /// Responds with an error that has this cause. Called only if the request has certainly had no effect.
+  private let refuse: (String) -> Void
   /// The length of the request body; nil if it is not known in advance.
   private let length: Int?
   private let upload: HTTPUpload
   /// The outgoing request. Nil once it has ended.
   private var transfer: HTTPTransfer?
   private var receivedBytes = 0
-  /// Whether the whole body was passed on. Adding tasks is atomic, so none can have been added before the last byte.
+  /// Whether the whole body was passed on. No write takes effect before its last byte.
   private var hasWholeBody = false
   /// Why the client's request body could not be passed on.
   private var bodyError: HTTPError?
-  private var responseHead: HTTPClientResponse.Head?
-  private var responseBody: [UInt8] = []
+  private var hasResponse = false
 
-  init(_ exchange: HTTPExchange, makeRefusal: @escaping (String) -> Problem) {
+  init(_ exchange: HTTPExchange, refuse: @escaping (String) -> Void) {
     self.exchange = exchange
-    self.makeRefusal = makeRefusal
+    self.refuse = refuse
     length =
       switch exchange.request.framing {
       case .none: 0
@@ -55,14 +55,13 @@ final class ForwardedRequest {
     request.headers = exchange.request.headers.only(Self.requestHeaders)
     request.headers.add(Self.header, standby)
     request.body = .upload(upload)
-    request.maxBodyBytes = Self.maxResponseBytes
     // No overall timeout is needed, because both servers abort a request whose body arrives too slowly.
     request.timeout = nil
-    request.idleTimeout = .seconds(60)
+    request.idleTimeout = Self.idleTimeout
     transfer = client.start(request) { [self] in
-      responseHead = $0
+      relay($0)
     } onBody: { [self] in
-      responseBody += $0
+      relay(body: $0)
     } onEnd: { [self] result in
       transfer = nil
       upload.onDrain = nil
@@ -99,22 +98,32 @@ final class ForwardedRequest {
     cancel()
   }
 
-  private func finish(_ result: Result<HTTPClientTiming, HTTPClientError>) {
-    if let bodyError { return exchange.respond(bodyError) }
-    if case .failure(let error) = result {
-      // If the tasks may have been added, drop the connection, because any response would claim to know the outcome.
-      guard error.isKnownUnprocessed || !hasWholeBody else { return exchange.abort() }
-      return refuse(error.message)
+  private func relay(_ head: HTTPClientResponse.Head) {
+    hasResponse = true
+    // A followed batch is silent until its next result. If the active coordinator freezes meanwhile, it loses its
+    // lease, and `Forwarder` cancels the request. TCP keepalive detects a host that has vanished.
+    transfer?.endIdleTimeout()
+    let headers = head.headers.only(Self.responseHeaders)
+    if let length = head.status == 204 ? 0 : head.headers["Content-Length"].flatMap({ Int($0) }) {
+      exchange.startResponse(status: head.status, headers: headers, length: length)
+    } else {
+      exchange.startStream(status: head.status, headers: headers)
     }
-    // Released versions of the coordinator respond with a redirect after stepping down.
-    guard let responseHead, responseHead.status != 307 else { return refuse("it is no longer active") }
-    exchange.respond(
-      status: responseHead.status, headers: responseHead.headers.only(Self.responseHeaders), body: responseBody)
   }
 
-  private func refuse(_ cause: String) {
-    exchange.closeAfterResponse()
-    exchange.respond(makeRefusal(cause))
+  private func relay(body: [UInt8]) {
+    exchange.write(body)
+    guard exchange.isCongested else { return }
+    transfer?.pause()
+    exchange.onDrain { [weak self] in self?.transfer?.resume() }
+  }
+
+  private func finish(_ result: Result<HTTPClientTiming, HTTPClientError>) {
+    guard case .failure(let error) = result else { return exchange.finish() }
+    guard !hasResponse else { return exchange.abort() }
+    if let bodyError { return exchange.respond(bodyError) }
+    // If the write may have taken effect, drop the connection, because any response would claim to know the outcome.
+    if error.isKnownUnprocessed || !hasWholeBody { refuse(error.message) } else { exchange.abort() }
   }
 }
 

@@ -4,14 +4,16 @@ import HTTP
 import Loop
 import Net
 
-/// Forwards requests that add tasks to a queue from a standby coordinator to the active one. They are not redirected,
-/// because a script that does not follow redirects would mistake a 307 for success, and lose its task.
+/// Forwards writes from a standby coordinator to the active one. They are not redirected, because a script that does
+/// not follow redirects would mistake a 307 for success.
 ///
 /// It also probes the active coordinator's `/healthz`, to detect whether forwarding is possible at all.
 ///
 /// Guarded by: the loop's thread.
 final class Forwarder: @unchecked Sendable {
   private static let connectTimeout = Duration.seconds(2)
+  /// Each request takes a second file descriptor, and the database and gossip need theirs.
+  private static let maxInFlight = min(10_000, ProcessSetup.openFileLimit / 4)
 
   private let membership: Membership
   private let requestBuilder: MemberRequestBuilder
@@ -31,10 +33,12 @@ final class Forwarder: @unchecked Sendable {
     self.loop = loop
     self.log = log
     scheme = address.prefix { $0 != "/" }
-    client = HTTPClient(loop: loop)
+    var configuration = HTTPClientConfiguration()
+    // No request may wait for a connection, because a followed batch keeps its own for hours. One more is for probes.
+    configuration.maxConnections = Self.maxInFlight + 1
+    configuration.maxConnectionsPerHost = Self.maxInFlight + 1
+    client = HTTPClient(loop: loop, configuration: configuration)
   }
-
-  var hasNoRoute: Bool { reachability.hasNoRoute }
 
   /// Call this with the active coordinator's URL each time the standby has checked which coordinator is active.
   func observe(_ active: String?) {
@@ -46,14 +50,16 @@ final class Forwarder: @unchecked Sendable {
     if let active, !reachability.wasReached, let nextProbe, loop.now >= nextProbe { probe(active) }
   }
 
-  /// - Parameter makeRefusal: builds the error response from a cause. Used only if the active coordinator has certainly
-  ///   added no tasks.
-  func forward(_ exchange: HTTPExchange, to active: String, makeRefusal: @escaping (String) -> Problem) {
+  /// - Parameter refuse: responds with an error that has this cause. Called only if the request has certainly had no
+  ///   effect.
+  func forward(_ exchange: HTTPExchange, to active: String, refuse: @escaping (_ cause: String) -> Void) {
     observe(active)
-    guard let request = request(exchange.request.pathAndQuery, at: active, method: "POST") else {
-      return exchange.respond(makeRefusal(Self.unverifiable))
+    guard !reachability.hasNoRoute else { return refuse("this standby cannot connect to it") }
+    guard inFlight.count < Self.maxInFlight else { return refuse("\(inFlight.count) others are being forwarded") }
+    guard let request = request(exchange.request.pathAndQuery, at: active, method: exchange.request.method) else {
+      return refuse(Self.unverifiable)
     }
-    let forwarded = ForwardedRequest(exchange, makeRefusal: makeRefusal)
+    let forwarded = ForwardedRequest(exchange, refuse: refuse)
     let id = ObjectIdentifier(forwarded)
     inFlight[id] = forwarded
     forwarded.start(request, from: membership.name, with: client) { [self] in inFlight[id] = nil }
@@ -112,13 +118,13 @@ final class Forwarder: @unchecked Sendable {
   private func finishProbe(of active: String, since start: Instant, failure: String?) {
     nextProbe = loop.now + DatabaseLimits.renewalInterval
     guard let failure else { return reachability.recordSuccess(at: active) }
-    let hadNoRoute = hasNoRoute
+    let hadNoRoute = reachability.hasNoRoute
     reachability.recordFailure(at: active, during: start..<loop.now)
-    guard hasNoRoute, !hadNoRoute else { return }
+    guard reachability.hasNoRoute, !hadNoRoute else { return }
     log.warning(
       "forwarding_unavailable",
       [
-        "active": active, "cause": failure, "effect": "additions to queues are redirected (307)",
+        "active": active, "cause": failure, "effect": "writes get 503, with the active coordinator's Location",
         "way_out": "let this coordinator reach that address, trust its CA (--tls-client-ca), and --join its cluster",
       ])
   }

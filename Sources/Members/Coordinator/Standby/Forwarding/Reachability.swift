@@ -3,7 +3,7 @@ import Clockwork
 /// Decides whether a standby coordinator has no network route to the active one, as opposed to a temporary failure.
 ///
 /// Coordinators do not need HTTP connections to each other, so a firewall may block them. Clients may still reach both,
-/// so such a standby must redirect requests instead of forwarding them.
+/// so such a standby refers them to the active one at once.
 struct Reachability {
   /// The URL of the most recent active coordinator.
   private(set) var url: String?
