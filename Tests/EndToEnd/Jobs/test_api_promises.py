@@ -5,6 +5,7 @@ import http.client
 import json
 import pathlib
 import re
+import time
 
 import pytest
 from harness import TIMEOUT_S, Site, ignareo, until
@@ -53,6 +54,8 @@ def test_slow_readers_of_a_large_value_wait_for_memory(cluster, route):
     for connection in connections:
         connection.request("GET", path)
     assert main.call(f"{batch}/tasks/0")[0] == 200
+    # This is what makes the readers slow.
+    time.sleep(1)
     with concurrent.futures.ThreadPoolExecutor(readers) as pool:
         assert all(pool.map(lambda connection: connection.getresponse().read().decode() == expected, connections))
     assert peak_mib(main.coordinator) - before < 64

@@ -4,8 +4,8 @@ import Loop
 /// The memory budget for the responses that a server has not sent yet.
 ///
 /// A body that exists already must be sent, so it is only counted. A handler that is about to load a large one reserves
-/// its size first, and waits in order of arrival until that fits. A reservation that never would is granted when there
-/// is no other.
+/// its size first, and waits in order of arrival until that fits. One that never would is granted once all the
+/// earlier ones are sent.
 ///
 /// Guarded by: the thread of the server's event loop.
 final class ResponseBudget {
@@ -14,6 +14,8 @@ final class ResponseBudget {
     private let budget: ResponseBudget
     fileprivate var reservedBytes = 0
     private var unsentBytes = 0
+    /// Whether this has a reservation, or has not yet sent the bytes of one.
+    fileprivate var isAdmitted = false
     fileprivate var wait: Wait?
 
     init(of budget: ResponseBudget) { self.budget = budget }
@@ -74,7 +76,7 @@ final class ResponseBudget {
   private let timeout: Duration
   private let loop: EventLoop
   private(set) var usedBytes = 0
-  private var reservationCount = 0
+  private var admittedCount = 0
   private var waiting: [Share] = []
 
   init(limit: Int, timeout: Duration, on loop: EventLoop) {
@@ -83,14 +85,15 @@ final class ResponseBudget {
     self.loop = loop
   }
 
-  private func admits(_ bytes: Int) -> Bool { reservationCount == 0 || usedBytes + bytes <= limit }
+  private func admits(_ bytes: Int) -> Bool { admittedCount == 0 || usedBytes + bytes <= limit }
 
   private func update(_ share: Share, _ change: () -> Void) {
     usedBytes -= share.bytes
-    reservationCount -= share.reservedBytes.signum()
+    if share.isAdmitted { admittedCount -= 1 }
     change()
     usedBytes += share.bytes
-    reservationCount += share.reservedBytes.signum()
+    share.isAdmitted = share.reservedBytes > 0 || share.isAdmitted && share.bytes > 0
+    if share.isAdmitted { admittedCount += 1 }
   }
 
   private func grantWaiting() {

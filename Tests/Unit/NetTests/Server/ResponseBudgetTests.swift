@@ -47,10 +47,10 @@ import Testing
       stream.setUnsent(80)
       stream.endReservation()
       stream.setUnsent(5)
-      let others = [reserve("a", 20), reserve("b", 20)]
-      #expect(budget.usedBytes == 100)
+      let others = [reserve("a", 30), reserve("b", 20)]
+      #expect(budget.usedBytes == 80)
       stream.setUnsent(0)
-      #expect(budget.usedBytes == 40)
+      #expect(budget.usedBytes == 50)
       for share in others { share.release() }
       #expect(budget.usedBytes == 0)
     }
