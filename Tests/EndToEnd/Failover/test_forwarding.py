@@ -85,11 +85,11 @@ def test_every_write_is_forwarded_but_a_login_and_a_foreign_pages(group):
     assert active.call(f"/batches/{batch['id']}").json["state"] == "cancelled"
 
 
-def test_a_followed_batch_streams_its_results(group):
+def test_a_followed_batch_streams_its_results_also_while_the_standby_drains(group):
     """With SILENCE_S=90, the response is silent for longer than the forwarder's idle timeout."""
     silence_s = int(os.environ.get("SILENCE_S", "0"))
     site = Site(lambda _: (200, "x" * 5_000_000))
-    _, standby = pair(group)
+    active, standby = pair(group)
     group.node()
     tasks = [
         {"task": "http", "args": {"url": site.url, "max_body_bytes": 5_000_000}},
@@ -100,9 +100,12 @@ def test_a_followed_batch_streams_its_results(group):
         response = connection.getresponse()
         assert len(json.loads(response.readline())["value"]["body"]) == 5_000_000
         time.sleep(silence_s)
-        assert standby.call(response.headers["Location"], method="DELETE").status == 200
+        standby.process.terminate()
+        wait_until(lambda: standby.call("/healthz").status == 0, "the standby accepts no more connections")
+        assert active.call(response.headers["Location"], method="DELETE").status == 200
         cancelled, last = map(json.loads, response.read().splitlines())
     assert (cancelled["status"], last["summary"]["state"]) == ("cancelled", "cancelled")
+    assert standby.process.wait(TIMEOUT_S) == 0
 
 
 def test_a_caller_that_disconnects_adds_nothing(group):

@@ -90,7 +90,10 @@ final class GroupMember: @unchecked Sendable {
       electionTask.cancel()
       await electionTask.value
     }
-    return RoleLifecycle.Running(membership: membership, http: http, drain: handOver) { [self] in
+    return RoleLifecycle.Running(membership: membership, http: http) { [self] in
+      await handOver()
+      await finishForwarding()
+    } close: { [self] in
       await handOver()
       server?.close()
       nodes.close()
@@ -98,6 +101,14 @@ final class GroupMember: @unchecked Sendable {
       database.close()
       await follower.cache.close()
       opening.close()
+    }
+  }
+
+  /// Lets the forwarded requests in progress end, until the task is cancelled at the drain timeout.
+  private func finishForwarding() async {
+    server?.stopAccepting()
+    while api.forwarder?.isIdle == false || server?.hasUnsentResponses == true {
+      do { try await loop.sleep(for: .milliseconds(20)) } catch { return }
     }
   }
 

@@ -65,6 +65,8 @@ final class Forwarder: @unchecked Sendable {
     forwarded.start(request, from: membership.name, with: client) { [self] in inFlight[id] = nil }
   }
 
+  var isIdle: Bool { inFlight.isEmpty }
+
   func close() { client.close() }
 
   private static let unverifiable = "it is not a known member, or its TLS settings differ"
