@@ -44,6 +44,9 @@ package final class HTTPExchange: @unchecked Sendable {
   /// The index of the matched route in `HTTPHandler.routes`, which labels the response in the metrics. Nil if no route
   /// matched.
   package var routeIndex: Int?
+  /// Whether the handler continues after the client's EOF, for as long as the response makes progress. Otherwise, an
+  /// EOF aborts an unfinished response at once, as members expect of each other.
+  package var outlastsHalfClose = false
   private var connection: HTTPServerConnection?
   private var body = Body.unread
   private var responseState = ResponseState.none

@@ -325,17 +325,26 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   func connectionDrained(_ connection: TCPConnection) { exchange?.drained() }
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
-    // `error` is nil if the client has half-closed the connection, as `nc -N` does. If the handler has already ended
-    // its response, the client still receives all of it. If the handler has not, the half-close is treated as a
-    // disconnect, as most servers do.
+    // `error` is nil if the client has half-closed the connection, as `nc -N` does, or has left. If the handler has
+    // already ended its response, the client still receives all of it. If the handler has not, it decides.
     guard error != nil || !(exchange?.isResponseComplete ?? true) else { return closeAfterFlush() }
-    if error == nil, let exchange, exchange.isEnding {
+    if error == nil, let exchange, exchange.isEnding || exchange.outlastsHalfClose && exchange.bodyIsComplete {
       peerHalfClosed = true
-      return
+      return abortOnceSilent()
     }
     // A TCP connection that is already closing is not aborted, because its TLS layer may still be flushing a plaintext
     // error response to a client that did not use TLS.
     if connection.isOpen { abort() } else { tearDown() }
+  }
+
+  /// Only a write shows whether a client that has half-closed is still reading. So a response that has nothing to
+  /// write, such as a long poll, must assume that it has left.
+  private func abortOnceSilent() {
+    let sentBytes = connection.sentBytes
+    loop.schedule(after: server.limits.halfCloseTimeout) { [weak self] in
+      guard let self, connection.isOpen else { return }
+      if queuedBytes == 0, connection.sentBytes == sentBytes { abort() } else { abortOnceSilent() }
+    }
   }
 
   /// Handles a malformed or timed-out request, after which the rest of the input cannot be parsed. An exchange that is

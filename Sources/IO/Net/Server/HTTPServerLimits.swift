@@ -36,6 +36,8 @@ package struct HTTPServerLimits: Sendable {
   package var idleTimeout: Duration = .seconds(75)
   /// How long a client may read none of its response before the connection is closed.
   package var writeTimeout: Duration = .seconds(60)
+  /// How long a response may be silent after its client has half-closed the connection.
+  package var halfCloseTimeout: Duration = .seconds(1)
   /// The maximum number of bytes of pipelined requests that are buffered while an earlier request is handled. At this
   /// limit, the server pauses reading from the connection.
   package var maxPipelinedBytes = 65_536

@@ -137,6 +137,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
 
   func handle(_ exchange: HTTPExchange) {
     let request = exchange.request
+    exchange.outlastsHalfClose = true
     guard let route = CoordinatorRoute(request.pathSegments) else { return exchange.respond(.notFound(request.path)) }
     guard let operation = route.template.operation(for: exchange) else { return }
     guard let environment else {

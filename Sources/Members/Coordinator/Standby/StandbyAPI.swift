@@ -33,6 +33,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
 
   func handle(_ exchange: HTTPExchange) {
     let request = exchange.request
+    exchange.outlastsHalfClose = true
     guard let route = CoordinatorRoute(request.pathSegments) else { return exchange.respond(.notFound(request.path)) }
     guard let operation = route.template.operation(for: exchange) else { return }
     if route == .alive { return exchange.respond(json: Array(#"{"status":"alive"}"#.utf8)) }

@@ -70,6 +70,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     let request = exchange.request
     guard let route = NodeRoute(request.pathSegments) else { return exchange.respond(.notFound(request.path)) }
     exchange.routeIndex = route.template.rawValue
+    exchange.outlastsHalfClose = !route.template.isForCoordinators
     route.template.operation(for: exchange)?.check(exchange) { [self] in dispatch(exchange, route) }
   }
 

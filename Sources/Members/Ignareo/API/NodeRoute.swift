@@ -84,6 +84,8 @@ enum NodeRoute: Equatable {
     case tasks, task, taskTypes, socket, shards, shard, leases, claims, code, nodes, node, nodeDrain, keys
     case status, drain, alive, ready, metrics, openAPI, login
 
+    var isForCoordinators: Bool { self == .shards || self == .shard || self == .leases || self == .claims }
+
     var path: String {
       switch self {
       case .tasks: "/tasks"

@@ -50,6 +50,29 @@ import Testing
     }
   }
 
+  @Test("a response that begins after a half-close arrives in full, and one that stays silent is aborted")
+  func lateResponse() async throws {
+    var limits = HTTPServerLimits()
+    let notes = Notes()
+    let handler: @Sendable (HTTPExchange) -> Void = { exchange in
+      exchange.outlastsHalfClose = true
+      exchange.onAbort { notes.left += 1 }
+      guard exchange.request.path == "/late" else { return }
+      exchange.loop.schedule(after: .milliseconds(20)) { Self.long(exchange) }
+    }
+    for (path, timeout) in [("/late", Duration.seconds(30)), ("/silent", .milliseconds(10))] {
+      limits.halfCloseTimeout = timeout
+      try await withServer(limits: limits, handler) { server, loop in
+        let client = try await RawClient.connect(server.localAddress, loop)
+        client.send("GET \(path) HTTP/1.1\r\nHost: a\r\n\r\n")
+        client.endSending()
+        await client.wait { $0.isEnded }
+        #expect(path == "/late" ? client.received.ends(with: Self.body) : client.received.isEmpty)
+      }
+    }
+    #expect(notes.left == 1)
+  }
+
   @Test("data written to a stream after a large write arrives after it")
   func stream() async throws {
     try await withServer(Self.long) { server, loop in
