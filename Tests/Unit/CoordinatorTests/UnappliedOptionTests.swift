@@ -14,6 +14,7 @@ import Testing
       try await coordinator.expect(201, "PUT", "/queues/q")
       try await coordinator.expect(202, "POST", "/queues/q/tasks", Self.echo)
       let batch = try await coordinator.submit(Self.echo, query: "?open=true")
+      let cursor = try #require(try await coordinator.get("/queues/q/results").json["cursor"])
       let requests: [(method: String, path: String, body: String?, detail: String)] = [
         ("DELETE", "/queues/q/tasks?host=a", nil, "accepts no query parameters"),
         ("DELETE", "/queues/q/tasks", #"{"host":"a"}"#, "empty or {}"),
@@ -23,6 +24,8 @@ import Testing
         ("POST", batch + "/close", Self.echo, "empty or {}"),
         ("POST", batch + "/retry", #"{"host":"a"}"#, "?host="),
         ("POST", batch + "/retry", #"{"indexes":[0]}"#, "?listed=true"),
+        ("POST", batch + "/retry?listed=true&host=a", #"{"indexes":[0]}"#, "cannot be combined"),
+        ("POST", "/queues/q/ack", #"{"cursor":\#(cursor.text),"host":"a"}"#, "The body must be"),
         ("POST", batch + "/retry?attempts=2", nil, "?attempts="),
         ("POST", batch + "/tasks?stop_after=1", Self.echo, "?stop_after="),
         ("POST", batch + "/tasks?open=true", Self.echo, "?open="),

@@ -1,4 +1,6 @@
+import HTTP
 import JSON
+import Net
 import Testing
 
 @testable import Ignareo
@@ -33,6 +35,10 @@ import Testing
       ] {
         #expect(try await node.ask(method, path, body).status == 400, "\(method) \(path)")
       }
+      let keyed = HTTPClientRequest(
+        node.url + "/tasks", method: "POST", headers: ["Idempotency-Key": "k"],
+        body: .bytes(Array(#"{"task":"echo"}"#.utf8)))
+      #expect(try await node.client.fetch(keyed).status == 400)
       let tasks = try await node.ask("GET", "/tasks?_=1").json["tasks"]?.elements
       #expect(tasks?.count == 1 && tasks?.first?["status"] == nil)
     }

@@ -31,6 +31,12 @@ struct RequestQuery {
     return number
   }
 
+  /// Throws if the query has one of these parameters, which `other` would make ineffective.
+  func refuse(_ names: [String], with other: String) throws(Problem) {
+    guard let name = names.first(where: { query[$0] != nil }) else { return }
+    throw .badRequest("?\(name)= cannot be combined with ?\(other)=.")
+  }
+
   func choice(_ name: String, of allowed: [String]) throws(Problem) -> String? {
     guard let text = query[name] else { return nil }
     guard allowed.contains(text) else { throw .badParameter(name, text, "one of \(allowed.joined(separator: ", "))") }

@@ -54,9 +54,7 @@ final class SubmissionEndpoint {
       }
       exchange.respond(json: writer.bytes)
     }
-    if let filter = ["state", "segments", "after"].first(where: { RequestQuery(exchange)[$0] != nil }) {
-      throw .badRequest("?\(filter)= cannot be combined with ?idempotency_key=, which finds at most one batch.")
-    }
+    try RequestQuery(exchange).refuse(["state", "segments", "after"], with: "idempotency_key")
     // A coordinator with stale data may lack the batch.
     if let refusal = fencing.refusal { throw refusal }
     let scoped = ScopedKey(key, owner: exchange.caller?.name)
@@ -135,7 +133,10 @@ final class SubmissionEndpoint {
   func retry(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     let head = try SubmissionHead(of: .retry, exchange)
     let isListed = try RequestQuery(exchange).flag("listed")
-    if isListed { try Self.checkOwner(of: batch, exchange) }
+    if isListed {
+      try RequestQuery(exchange).refuse(RetryChoice.filters + ["index", "resendable"], with: "listed")
+      try Self.checkOwner(of: batch, exchange)
+    }
     exchange.collectBody(upTo: isListed ? RetryList.maxBodyBytes : CoordinatorLimits.maxChangeBytes) { [self] result in
       do throws(Problem) {
         var head = head

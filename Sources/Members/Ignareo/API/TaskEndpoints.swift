@@ -35,6 +35,7 @@ final class TaskEndpoints {
   func post(_ exchange: HTTPExchange) {
     do throws(Problem) {
       let wait = try TaskQuery.wait(exchange.request)
+      if exchange.request.headers.contains("Idempotency-Key") { throw .needsCoordinatorForKey }
       do throws(PoolRefusal) { try pool.checkCapacity(tasks: 1, bytes: 0) } catch { throw Problem(error) }
       switch try TaskQuery.bodyFormat(exchange.request) {
       case .document: readDocument(exchange, wait)
@@ -150,6 +151,11 @@ final class TaskEndpoints {
 }
 
 extension Problem {
+  fileprivate static let needsCoordinatorForKey = Problem(
+    status: 400, code: "bad_request", title: "Bad request",
+    detail: "A node alone would run a repeated request again; send it to a coordinator (POST /batches), which applies "
+      + "Idempotency-Key.")
+
   fileprivate static func tooManyStreams(_ limit: Int) -> Problem {
     Problem(
       status: 503, code: "too_many_streams", title: "Too many streams",

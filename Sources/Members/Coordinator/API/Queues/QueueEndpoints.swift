@@ -237,7 +237,11 @@ final class QueueEndpoints {
     let queue = try find(name, exchange, needing: .acknowledge)
     try exchange.requireJSONBody()
     withBody(exchange) { [dispatcher] body throws(Problem) in
-      guard let cursor = (try? JSONValue.parse(body))?["cursor"]?.string.flatMap(QueueCursor.init) else {
+      let page = try? JSONValue.parse(body)
+      // A consumer may send back the whole page.
+      guard let cursor = page?["cursor"]?.string.flatMap(QueueCursor.init),
+        page?.members?.allSatisfy({ $0.key == "cursor" || $0.key == "results" }) == true
+      else {
         throw .badRequest(
           "The body must be {\"cursor\":\"…\"} with the cursor of a page of results.", pointer: "/cursor")
       }
