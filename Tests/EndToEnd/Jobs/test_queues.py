@@ -83,7 +83,7 @@ def test_creation_can_be_repeated_and_refuses_what_a_rotation_would_lose(cluster
     segment = f"/batches/{queue['segments'][0]['batch']}"
     assert status(main, segment)["name"] == "q"
     for method, path in (("POST", "/tasks"), ("POST", "/close"), ("DELETE", ""), ("PUT", "/code/" + "0" * 64)):
-        assert main.call(segment + path, [ECHO], method=method)[0] == 409
+        assert main.call(segment + path, [ECHO] if path == "/tasks" else {}, method=method)[0] == 409
 
 
 @JOURNALS
