@@ -164,11 +164,11 @@ class Cluster:
         tags = [("--tag", f"number={number}") if nodes > 1 else () for number in range(nodes)]
         self.nodes = [self.member("node", "--join", self.gossip, *node_flags, *tag)[1]["http"] for tag in tags]
         if nodes > 1:
-            self.run_a_task_on_each_node()
+            self.run_a_task_on_each_node("number", range(nodes))
 
-    def run_a_task_on_each_node(self):
+    def run_a_task_on_each_node(self, tag, values):
         """`/nodes` lists a node before the coordinator has claimed it. The first one could finish a job alone."""
-        tasks = [{"task": "echo", "where": {"number": str(number)}} for number in range(len(self.nodes))]
+        tasks = [{"task": "echo", "where": {tag: str(value)}} for value in values]
         path = "/batches/" + json.loads(self.call("/batches", {"tasks": tasks})[1])["id"]
         assert {result["status"] for result in results(self.call(f"{path}/results?follow=true")[1])} == {"ok"}
         until(lambda: self.call(f"{path}?purge=true", method="DELETE")[0] in (404, 410))

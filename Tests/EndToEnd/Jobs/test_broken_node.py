@@ -23,8 +23,8 @@ def fleet(cluster, nginx):
     def start_nodes(**environments):
         members = cluster(nodes=0)
         for name, env in environments.items():
-            members.member("node", "--join", members.gossip, "--name", name, env=env)
-        until(lambda: sum("capacity" in node for node in json.loads(members.call("/nodes")[1])["nodes"]) == 3)
+            members.member("node", "--join", members.gossip, "--name", name, "--tag", f"is={name}", env=env)
+        members.run_a_task_on_each_node("is", environments)
         return members
 
     return start_nodes

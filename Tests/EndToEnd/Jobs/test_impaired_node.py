@@ -183,7 +183,7 @@ def test_downloads_leave_a_full_disk_and_pause_when_all_are_full(cluster, proces
     stores = []
     for name, size in ("a", "2m"), ("b", "2m"), ("c", "16k"):
         store = directory / name
-        flags = "--name", name, "--store", f"files={store}", "--join", members.gossip
+        flags = "--name", name, "--tag", f"is={name}", "--store", f"files={store}", "--join", members.gossip
         processes.member("node", *flags, on=mounted(store, "tmpfs", f"size={size}"))
         stores.append(pathlib.Path(f"/proc/{processes.started[-1].pid}/root{store}"))
     site = Site(lambda request: (200, bytes(int(request.path.split("/")[1])), {"ETag": '"1"'}))
@@ -194,7 +194,7 @@ def test_downloads_leave_a_full_disk_and_pause_when_all_are_full(cluster, proces
             task["args"] = {"url": f"{site.url}/{size}/{task['key']}", "save": {"store": "files", "path": "new/"}}
         return json.loads(members.call("/batches", {"tasks": tasks})[1])["id"]
 
-    until(lambda: sum("capacity" in node for node in json.loads(members.call("/nodes")[1])["nodes"]) == 3)
+    members.run_a_task_on_each_node("is", "abc")
     done = results(members.call(f"/batches/{submit(20_000, 30)}/results?follow=true")[1])
     assert {(result["status"], result["attempts"], result["node"] != "c") for result in done} == {("ok", 1, True)}
     problem = json.loads(members.call("/nodes/c")[1])["problem"]
@@ -216,8 +216,9 @@ def test_downloads_leave_a_full_disk_and_pause_when_all_are_full(cluster, proces
 def test_a_download_that_breaks_off_stays_with_its_partial_file(cluster, processes):
     members = cluster(nodes=0)
     for name in "ab":
-        processes.member("node", "--name", name, "--store", f"files={name}", "--join", members.gossip)
-    until(lambda: sum("capacity" in node for node in json.loads(members.call("/nodes")[1])["nodes"]) == 2)
+        flags = "--name", name, "--tag", f"is={name}", "--store", f"files={name}", "--join", members.gossip
+        processes.member("node", *flags)
+    members.run_a_task_on_each_node("is", "ab")
     file = File(bytes(3_000_000), cuts=[2_000_000], dropped_ranges=4)
     with contextlib.closing(FileSite()) as site:
         arguments = {"url": site.add("/f", file), "save": {"store": "files", "path": "f"}}
