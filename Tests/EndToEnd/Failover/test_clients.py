@@ -14,6 +14,7 @@ from database import PASSWORD
 from group import assert_ran_once, posts
 from harness import ENVIRONMENT, TIMEOUT_S, Site, finish, ignareo, results, start, write
 from machine import wait_until
+from test_forwarding import send, trusting_the_ca
 
 PACKAGE = pathlib.Path(__file__).parents[3] / "Cluster" / "python"
 SHIPPING_SCRIPT = """
@@ -99,6 +100,29 @@ def test_shipped_code_survives_a_takeover(group):
     finally:
         job.kill()
     assert totals() == [1]
+
+
+def test_clients_that_list_only_a_standby_that_cannot_forward_reach_the_active_coordinator(group):
+    """Unlike its clients, the standby does not trust the CA of the active coordinator."""
+    ignareo("certs", "init", "ca")
+    token = ignareo("token", "new", "--secure", "ca", "--role", "submit", "--name", "owner").stdout.strip()
+    ignareo("certs", "issue", "a", "b", "--host", "127.0.0.1", "--secure", "ca")
+    active = group.coordinator("a", "--secure", "ca/a")
+    identity = "--tls-cert", "ca/b/certificate.pem", "--tls-key", "ca/b/key.pem", "--token-file", "ca/b/tokens"
+    standby = group.coordinator("b", *identity, "--gossip-key-file", "ca/b/gossip.key")
+    wait_until(lambda: "standing_by" in standby.log, "the standby knows the active coordinator")
+    headers = {"Content-Type": "application/json", "Authorization": f"Bearer {token}"}
+    status, problem = send(standby, "/queues/q", "{}", headers, method="PUT", tls=trusting_the_ca())
+    assert (status, problem["type"]) == (503, "urn:ignareo:problem:standby")
+
+    created = ignareo("queue", "q", "create", "--secure", "ca", "--coordinator", standby.http)
+    assert created.returncode == 0, created.stderr
+    script = "import ignareo, sys; ignareo.Queue('q', sys.argv[1], secure='ca').put('echo', 'hello')"
+    environment = {**ENVIRONMENT, "PYTHONPATH": str(PACKAGE)}
+    subprocess.run([sys.executable, "-c", script, standby.http], env=environment, check=True, timeout=TIMEOUT_S)
+
+    shown = ignareo("queue", "q", "--json", "--secure", "ca", "--coordinator", active.http)
+    assert json.loads(shown.stdout)["queued"] == 1
 
 
 def test_a_backup_of_a_group_is_imported_paused(group):
