@@ -44,7 +44,7 @@ package final class HTTPExchange: @unchecked Sendable {
   /// The index of the matched route in `HTTPHandler.routes`, which labels the response in the metrics. Nil if no route
   /// matched.
   package var routeIndex: Int?
-  /// Whether the handler continues after the client's EOF, for as long as the response makes progress. Otherwise, an
+  /// Whether the handler continues after the client's EOF, for as long as the client reads. Otherwise, an
   /// EOF aborts an unfinished response at once, as members expect of each other.
   package var outlastsHalfClose = false
   private var connection: HTTPServerConnection?
@@ -364,6 +364,16 @@ package final class HTTPExchange: @unchecked Sendable {
   func checkOrigin() throws(HTTPError) {
     guard let connection else { return }
     try OriginPolicy.checkOrigin(request, allowedHosts: connection.allowedHosts)
+  }
+
+  /// Bytes that can be sent now without changing the response: an interim response, or a leading zero of the next
+  /// chunk's size. Nil if the framing allows none, as in HTTP/1.0.
+  var probe: [UInt8]? {
+    switch responseState {
+    case .none where HTTPFraming.stream(for: request.version) == .chunked: HTTPWire.continueResponse
+    case .streaming(chunked: true) where !request.methodIs("HEAD"): [UInt8(ascii: "0")]
+    default: nil
+    }
   }
 
   /// Whether the response has started but is not complete.

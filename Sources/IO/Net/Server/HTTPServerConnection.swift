@@ -330,20 +330,24 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     guard error != nil || !(exchange?.isResponseComplete ?? true) else { return closeAfterFlush() }
     if error == nil, let exchange, exchange.isEnding || exchange.outlastsHalfClose && exchange.bodyIsComplete {
       peerHalfClosed = true
-      return abortOnceSilent()
+      return probeOnceSilent(remaining: HTTPServerLimits.maxHalfCloseProbes)
     }
     // A TCP connection that is already closing is not aborted, because its TLS layer may still be flushing a plaintext
     // error response to a client that did not use TLS.
     if connection.isOpen { abort() } else { tearDown() }
   }
 
-  /// Only a write shows whether a client that has half-closed is still reading. So a response that has nothing to
-  /// write, such as a long poll, must assume that it has left.
-  private func abortOnceSilent() {
+  /// Only a write shows whether a client that has half-closed is still reading: one that has left responds with a TCP
+  /// reset. So a silent response, such as a long poll, writes a probe. TCP keepalive detects a later departure.
+  private func probeOnceSilent(remaining: Int) {
+    guard remaining > 0 else { return }
     let sentBytes = connection.sentBytes
     loop.schedule(after: server.limits.halfCloseTimeout) { [weak self] in
       guard let self, connection.isOpen else { return }
-      if queuedBytes == 0, connection.sentBytes == sentBytes { abort() } else { abortOnceSilent() }
+      guard queuedBytes == 0, connection.sentBytes == sentBytes else { return probeOnceSilent(remaining: remaining) }
+      guard let probe = exchange?.probe else { return abort() }
+      write { $0 += probe }
+      probeOnceSilent(remaining: remaining - 1)
     }
   }
 

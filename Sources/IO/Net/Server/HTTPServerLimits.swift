@@ -36,8 +36,10 @@ package struct HTTPServerLimits: Sendable {
   package var idleTimeout: Duration = .seconds(75)
   /// How long a client may read none of its response before the connection is closed.
   package var writeTimeout: Duration = .seconds(60)
-  /// How long a response may be silent after its client has half-closed the connection.
+  /// How long a response may be silent after its client has half-closed the connection, before the client is probed.
   package var halfCloseTimeout: Duration = .seconds(1)
+  /// A TCP proxy may accept two writes before it resets the connection of a client that has left.
+  static let maxHalfCloseProbes = 3
   /// The maximum number of bytes of pipelined requests that are buffered while an earlier request is handled. At this
   /// limit, the server pauses reading from the connection.
   package var maxPipelinedBytes = 65_536
@@ -49,8 +51,8 @@ package struct HTTPServerLimits: Sendable {
   /// A response of up to this size never waits for that budget, so slow readers of large values delay no ordinary
   /// request.
   package static let smallResponseBytes = 1 << 20
-  /// How long a larger response waits for it (503). That is several times `writeTimeout`, because the responses ahead
-  /// of it may all be to clients that have stopped reading.
+  /// How long a larger response waits for it (503). That is several times `writeTimeout`, because the clients of all
+  /// earlier responses may have stopped reading.
   package var responseWait: Duration = .seconds(300)
   /// The maximum amount of unread request body that the server reads and discards after the handler has responded, so
   /// that the connection can be reused. If more remains, the connection is closed.

@@ -50,27 +50,51 @@ import Testing
     }
   }
 
-  @Test("a response that begins after a half-close arrives in full, and one that stays silent is aborted")
+  @Test("a client that half-closes gets a response that is silent before its head, and between its chunks")
   func lateResponse() async throws {
     var limits = HTTPServerLimits()
+    limits.halfCloseTimeout = .milliseconds(1)
     let notes = Notes()
     let handler: @Sendable (HTTPExchange) -> Void = { exchange in
       exchange.outlastsHalfClose = true
-      exchange.onAbort { notes.left += 1 }
-      guard exchange.request.path == "/late" else { return }
-      exchange.loop.schedule(after: .milliseconds(20)) { Self.long(exchange) }
+      if exchange.request.path == "/stream" { exchange.startStream(status: 200) }
+      notes.exchanges.append(exchange)
     }
-    for (path, timeout) in [("/late", Duration.seconds(30)), ("/silent", .milliseconds(10))] {
-      limits.halfCloseTimeout = timeout
-      try await withServer(limits: limits, handler) { server, loop in
+    try await withServer(limits: limits, handler) { server, loop in
+      for (path, probe) in [("/late", "HTTP/1.1 100 Continue\r\n\r\n"), ("/stream", "0")] {
         let client = try await RawClient.connect(server.localAddress, loop)
         client.send("GET \(path) HTTP/1.1\r\nHost: a\r\n\r\n")
         client.endSending()
-        await client.wait { $0.isEnded }
-        #expect(path == "/late" ? client.received.ends(with: Self.body) : client.received.isEmpty)
+        _ = await client.take(endingWith: String(repeating: probe, count: HTTPServerLimits.maxHalfCloseProbes))
+        let exchange = try #require(notes.exchanges.last)
+        if path == "/late" { exchange.startStream(status: 200) }
+        exchange.write(Array("late".utf8))
+        exchange.finish()
+        #expect(await client.takeAll().hasSuffix("4\r\nlate\r\n0\r\n\r\n"))
       }
     }
-    #expect(notes.left == 1)
+  }
+
+  @Test(
+    "a silent response is aborted when its client has left",
+    arguments: ["/late HTTP/1.1", "/stream HTTP/1.1", "/late HTTP/1.0", "/stream HTTP/1.0"])
+  func silentResponse(line: String) async throws {
+    var limits = HTTPServerLimits()
+    limits.halfCloseTimeout = .milliseconds(10)
+    let (aborts, aborted) = AsyncStream<Void>.makeStream()
+    let handler: @Sendable (HTTPExchange) -> Void = { exchange in
+      exchange.outlastsHalfClose = true
+      exchange.onAbort { aborted.yield() }
+      if exchange.request.path == "/stream" { exchange.startStream(status: 200) }
+    }
+    try await withServer(limits: limits, handler) { server, loop in
+      let client = try await RawClient.connect(server.localAddress, loop)
+      client.send("GET \(line)\r\nHost: a\r\n\r\n")
+      if line.hasPrefix("/stream") { _ = await client.take(endingWith: "\r\n\r\n") }
+      client.endSending()
+      client.close()
+      #expect(await aborts.contains { _ in true })
+    }
   }
 
   @Test("data written to a stream after a large write arrives after it")
