@@ -38,6 +38,10 @@ class Node:
             results = json.load(response)["tasks"]
         return results if isinstance(tasks, list) else results[0]
 
+    def cancel(self, task_id):
+        request = urllib.request.Request(f"{self.url}/tasks/{task_id}", method="DELETE")
+        urllib.request.urlopen(request, timeout=DEADLINE_S).close()
+
     def save(self, url, path="", **more):
         return self.post(task(url, path, **more))
 
@@ -172,7 +176,7 @@ class FaultyS3(Server):
     def __init__(self, upstream):
         super().__init__(FaultyS3Handler)
         self.upstream = urllib.parse.urlsplit(upstream).netloc
-        # By operation: a status with a body, or "drop" to forward the request and lose the response.
+        # By operation: a status with a body, "drop" to forward the request and lose the response, or "hang".
         self.faults = {}
         self.operations = []
 
@@ -193,6 +197,9 @@ class FaultyS3Handler(Handler):
             fault = s3_error(400, "InvalidDigest")
         if isinstance(fault, tuple):
             return self.respond(*fault)
+        if fault == "hang":
+            self.close_connection = True
+            return self.server.closing.wait(DEADLINE_S)
         with contextlib.closing(http.client.HTTPConnection(self.server.upstream, timeout=DEADLINE_S)) as upstream:
             upstream.request(self.command, self.path, body, dict(self.headers))
             response = upstream.getresponse()

@@ -3,6 +3,7 @@
 import gzip
 import os
 import random
+import threading
 import time
 import urllib.error
 import uuid
@@ -10,6 +11,7 @@ import uuid
 import pytest
 from download_checks import check, error, listing, mounted, saved, seen_by
 from download_servers import DEADLINE_S, FaultyS3, File, Node, Site, s3_error, task
+from harness import until
 
 MIB = 1 << 20
 LARGE = random.Random(1).randbytes(20 * MIB + 17)
@@ -260,12 +262,20 @@ def test_a_read_only_directory_names_the_fix(start, site, store):
 
 @pytest.fixture(scope="session")
 def moto():
-    from moto.server import ThreadedMotoServer
+    from moto.server import DomainDispatcherApplication, create_backend_app
+    from werkzeug.serving import make_server
 
-    server = ThreadedMotoServer("127.0.0.1", 0, verbose=False)
-    server.start()
-    yield f"http://127.0.0.1:{server.get_host_and_port()[1]}"
-    server.stop()
+    application, lock = DomainDispatcherApplication(create_backend_app), threading.Lock()
+
+    def atomically(environ, start_response):
+        # S3's operations are atomic. Those of moto share dictionaries without a lock, and fail when they overlap.
+        with lock:
+            return application(environ, start_response)
+
+    server = make_server("127.0.0.1", 0, atomically, threaded=True)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    yield f"http://127.0.0.1:{server.port}"
+    server.shutdown()
 
 
 class Bucket:
@@ -373,6 +383,21 @@ def test_s3_aborts_a_failed_upload(s3_node, site, bucket, s3):
     file = File(LARGE, cuts=[18 * MIB], hangs=True)
     assert error(s3_node.post(task(site.add("/g", file)) | {"timeout_s": 3}))["code"] == "timeout"
     assert (s3.operations.count("abort"), bucket.uploads()) == (s3.operations.count("create"), [])
+
+
+@pytest.mark.parametrize("is_cancelled", [False, True], ids=["failed", "cancelled"])
+def test_s3_gives_the_current_part_two_seconds_before_it_aborts(s3_node, site, s3, is_cancelled):
+    s3.faults["part"] = ["hang"]
+    file = File(LARGE) if is_cancelled else File(LARGE, has_etag=False, cuts=[10 * MIB])
+    start = time.monotonic()
+    accepted = s3_node.post(task(site.add("/f", file)), wait=0)
+    until(lambda: "part" in s3.operations)
+    if is_cancelled:
+        start = time.monotonic()
+        s3_node.cancel(accepted["id"])
+    until(lambda: "abort" in s3.operations)
+    assert time.monotonic() - start > 1.9
+    assert s3.operations[-3:] == ["create", "part", "abort"]
 
 
 def test_s3_retries_an_abort(s3_node, site, bucket, s3):

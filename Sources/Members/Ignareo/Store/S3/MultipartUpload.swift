@@ -1,3 +1,4 @@
+internal import Clockwork
 internal import Digests
 internal import Fetch
 internal import HTTP
@@ -18,6 +19,8 @@ final class MultipartUpload: @unchecked Sendable {
   private var parts: [(etag: String, md5: [UInt8]?)] = []
   /// The upload of the current part.
   private var sending: Task<Void, any Error>?
+  /// When aborting must be over. Nil until the upload is cancelled or aborted.
+  private var abortDeadline: Instant?
 
   /// Chooses the object key and initiates the upload.
   ///
@@ -91,15 +94,34 @@ final class MultipartUpload: @unchecked Sendable {
 
   /// Aborts the upload. S3 bills for uploaded parts until the upload is completed or aborted.
   func abort() async {
-    sending?.cancel()
+    let deadline = startAborting()
     _ = await sending.take()?.result
-    await client.sendCleanup(S3Store.Request(method: "DELETE", key: key, query: query))
+    await client.sendCleanup(S3Store.Request(method: "DELETE", key: key, query: query), until: deadline)
+  }
+
+  /// Gives the current part half of the time for aborting, and then cancels it. S3 may keep a part that is still in
+  /// progress when the abort arrives, even if its connection is closed.
+  ///
+  /// - Returns: the deadline for aborting.
+  @discardableResult
+  private func startAborting() -> Instant {
+    if let abortDeadline { return abortDeadline }
+    let loop = client.runner.loop
+    if let sending { _ = loop.schedule(after: StoreLimits.abortTimeout / 2) { sending.cancel() } }
+    let deadline = loop.now + StoreLimits.abortTimeout
+    abortDeadline = deadline
+    return deadline
   }
 
   private func finishSending() async throws {
     guard let sending else { return }
-    try await withTaskCancellationHandler(operation: { try await sending.value }, onCancel: { sending.cancel() })
+    try await withTaskCancellationHandler {
+      try await sending.value
+    } onCancel: {
+      client.runner.loop.execute { self.startAborting() }
+    }
     self.sending = nil
+    try Task.checkCancellation()
   }
 }
 

@@ -1,3 +1,4 @@
+internal import Clockwork
 internal import HTTP
 internal import Loop
 internal import Net
@@ -68,13 +69,13 @@ struct S3Client: Sendable {
     }
   }
 
-  /// Sends a cleanup request, even if the calling task is cancelled. Retries for at most `StoreLimits.abortTimeout`,
-  /// and ignores the outcome.
-  func sendCleanup(_ request: S3Store.Request) async {
+  /// Sends a cleanup request, even if the calling task is cancelled. Retries until `deadline`, and ignores the
+  /// outcome.
+  func sendCleanup(_ request: S3Store.Request, until deadline: Instant) async {
     let sending = runner.loop.start { _ in _ = try? await send(request) }
-    let deadline = runner.loop.schedule(after: StoreLimits.abortTimeout) { sending.cancel() }
+    let timer = runner.loop.schedule(at: deadline) { sending.cancel() }
     await sending.value
-    deadline.cancel()
+    timer.cancel()
   }
 
   /// Returns the AWS credentials to sign with. Passing the credentials that S3 `rejected` asks for a reload.
