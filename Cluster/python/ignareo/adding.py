@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import os
 import threading
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Callable, Mapping
 from contextvars import ContextVar
 from typing import Any
 
@@ -29,8 +28,6 @@ def add(fn: str | Callable[..., Any], /, *args: Any, once: str | None = None, **
             "ignareo.add works only inside a task that a node runs; elsewhere use Cluster.submit. A thread that the "
             "task starts needs the task's context: asyncio.to_thread, or contextvars.copy_context().run"
         )
-    if "IGNAREO_WORKER_CAN_ADD" not in additions.variables:
-        raise TaskError("this node is too old for ignareo.add and would drop the task; upgrade it", retryable=False)
     if once is not None and not isinstance(once, str):
         raise TypeError(f"once must be a str, not {type(once).__name__}")
     fields = {} if once is None else {"once": once}
@@ -44,12 +41,8 @@ class Additions:
     Guarded by: `_lock`.
     """
 
-    def __init__(
-        self, prepare: Callable[[Callee, Mapping[str, Any]], Prepared], variables: Container[str] = os.environ
-    ) -> None:
-        """`variables` are the names in the environment that the node has given the worker."""
+    def __init__(self, prepare: Callable[[Callee, Mapping[str, Any]], Prepared]) -> None:
         self.prepare = prepare
-        self.variables = variables
         self._lock = threading.Lock()
         self._tasks: list[bytes] = []
         self._keys: set[str] = set()

@@ -120,8 +120,6 @@ def killall(handles: Iterable[Handle[Any]], block: bool = True, timeout: float |
 def _interrupt(handles: list[Handle[Any]]) -> None:
     by_chain = collections.defaultdict(list)
     for handle in handles:
-        by_chain[handle.future.owner].append(handle)
-    for chain, members in by_chain.items():
-        if not chain.interrupt([handle.future for handle in members]):
-            for handle in members:
-                handle.kill(block=False)
+        by_chain[handle.future.owner].append(handle.future)
+    for chain, futures in by_chain.items():
+        chain.interrupt(futures)

@@ -256,7 +256,7 @@ def finished(name: str, head: bytes, args: bytes) -> bytes:
 
 
 def function_arguments(given: dict[str, Any]) -> bytes:
-    """Tagged values put the arguments into a list, which an older worker refuses instead of misreading them."""
+    """Tagged values put the arguments into a list, so that a worker never decodes plain JSON that looks like a tag."""
     text = without_placeholders(to_json(given))
     return b'["%b",%b]' % (TAGGED_ARGUMENTS.encode(), text) if values.TAG_BYTES in text else text
 

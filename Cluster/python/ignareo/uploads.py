@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 
-from ignareo.connection import Line, Refusal
-from ignareo.errors import ClusterError
+from ignareo.connection import Line
 from ignareo.tasks import Code
 
 COUNT_LIMIT = 900
@@ -32,11 +31,6 @@ class Uploads:
             self.byte_count += len(code.data)
 
     def send(self, line: Line, batch: str, patience: float) -> None:
-        try:
-            while self._unsent:
-                code = self._unsent.popleft()
-                line.call("PUT", f"/batches/{batch}/code/{code.hash}", code.data, patience=patience)
-        except Refusal as refusal:
-            if refusal.status == 404 and refusal.code != "no_batch":
-                raise ClusterError("the coordinator is too old for ship=True; upgrade it") from None
-            raise
+        while self._unsent:
+            code = self._unsent.popleft()
+            line.call("PUT", f"/batches/{batch}/code/{code.hash}", code.data, patience=patience)

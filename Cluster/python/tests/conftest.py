@@ -35,6 +35,11 @@ def environment(**more):
     return {**kept, "PYTHONPATH": str(HERE.parent), "IGNAREO": PROGRAM or "", "IGNAREO_JOURNAL": "memory", **more}
 
 
+def responses(lines):
+    """Of a worker's lines, those that end a task."""
+    return (message for message in map(json.loads, lines) if "value" in message or "error" in message)
+
+
 def until(condition):
     """For what happens in other processes, which send no event."""
     deadline = time.monotonic() + WAIT_S

@@ -44,19 +44,15 @@ def test_a_failure_that_nobody_reads_is_logged(url, caplog):
     assert "an added task failed" in caplog.text
 
 
-def test_misuse_is_refused(monkeypatch):
+def test_misuse_is_refused():
     with pytest.raises(RuntimeError, match="only inside a task"):
         ignareo.add(square, 1)
-    contextvars.copy_context().run(misuse_inside_a_task, monkeypatch)
+    contextvars.copy_context().run(misuse_inside_a_task)
 
 
-def misuse_inside_a_task(monkeypatch):
+def misuse_inside_a_task():
     additions = Additions(tasks.prepare)
     current.set(additions)
-    monkeypatch.delenv("IGNAREO_WORKER_CAN_ADD", raising=False)
-    with pytest.raises(TaskError, match="too old"):
-        ignareo.add(square, 1)
-    monkeypatch.setenv("IGNAREO_WORKER_CAN_ADD", "1")
     with pytest.raises(TypeError, match="once must be a str"):
         ignareo.add(square, 1, once=1)
     for _ in range(ADDED_BYTES // 1_000_000):

@@ -107,9 +107,10 @@ def test_a_greenlet_responds_before_the_next_one_yields(tmp_path):
     write_files(tmp_path, {"busy.py": module})
     command = [sys.executable, "-m", "ignareo", "work", "busy.py:work"]
     pipe = subprocess.PIPE
-    with subprocess.Popen(command, cwd=tmp_path, env=environment(), stdin=pipe, stdout=pipe) as worker:
+    with subprocess.Popen(command, cwd=tmp_path, env=environment(), stdin=pipe, stdout=pipe, bufsize=0) as worker:
         worker.stdin.write(b'{"id":"1","args":{"path":"."}}\n{"id":"2","args":{"path":"go"}}\n')
         worker.stdin.close()
+        assert b"hello" in worker.stdout.readline()
         has_responded = select.select([worker.stdout], [], [], WAIT_S)[0]
         (tmp_path / "go").touch()
         assert [json.loads(line)["id"] for line in worker.stdout] == ["1", "2"]

@@ -273,14 +273,3 @@ def test_a_preinstalled_worker_shares_responses_within_each_batch(url, site):
     first, second = texts(), texts()
     # Two nodes have a process each.
     assert (len(first) <= 2, len(second) <= 2, first & second) == (True, True, set())
-
-
-def test_an_old_node_is_named(site, tmp_path):
-    (tmp_path / "old.py").write_text("import ignareo\ndef visit(url): ignareo.Session().get(url)")
-    command = [sys.executable, "-m", "ignareo", "work", "old:visit"]
-    line = f'{{"id":"1","args":{{"url":"{site.url}"}}}}\n'
-    done = subprocess.run(
-        command, cwd=tmp_path, env=environment(), input=line, capture_output=True, text=True, check=True
-    )
-    assert "this node is too old for ignareo.Session" in done.stdout
-    assert (done.stdout.count("\n"), site.arrivals) == (1, [])

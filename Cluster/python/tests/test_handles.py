@@ -8,7 +8,7 @@ import pytest
 from conftest import WAIT_S, until
 
 from ignareo import Cluster, joinall, killall
-from ignareo.connection import Line, Refusal
+from ignareo.connection import Line
 
 
 def test_joinall_returns_while_other_tasks_run(shipping, tmp_path, caplog):
@@ -73,15 +73,12 @@ def test_threads_that_cancel_and_kill_at_once_leave_other_tasks_alone(shipping, 
     assert other.get(timeout=WAIT_S) == "0"
 
 
-@pytest.mark.parametrize("is_older", [False, True])
-def test_killall_cancels_running_queued_and_unsent_tasks_with_one_request(local, tmp_path, monkeypatch, is_older):
+def test_killall_cancels_running_queued_and_unsent_tasks_with_one_request(local, tmp_path, monkeypatch):
     call, deletions = Line.call, []
 
     def record(line, method, path, *args, **options):
         if method == "DELETE":
             deletions.append(path)
-            if is_older and "index=" in path:
-                raise Refusal(405, {})
         return call(line, method, path, *args, **options)
 
     monkeypatch.setattr(Line, "call", record)
@@ -94,7 +91,7 @@ def test_killall_cancels_running_queued_and_unsent_tasks_with_one_request(local,
         until(lambda: len(list(tmp_path.iterdir())) == 6)
         killall(iter([ended, *handles]), timeout=WAIT_S)
         assert all(isinstance(handle.exception, CancelledError) for handle in handles)
-        assert (len(list(tmp_path.iterdir())), len(set(deletions))) == (6, 7 if is_older else 1)
+        assert (len(list(tmp_path.iterdir())), len(set(deletions))) == (6, 1)
         (tmp_path / "go").touch()
         assert (other.get(timeout=WAIT_S), ended.value) == ("other", 4)
 

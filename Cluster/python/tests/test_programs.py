@@ -9,7 +9,7 @@ import sys
 import urllib.request
 
 import pytest
-from conftest import HERE, PROGRAM, environment, until
+from conftest import HERE, PROGRAM, environment, responses, until
 from test_cluster import newest
 
 from ignareo import __version__
@@ -141,7 +141,7 @@ def test_a_changed_file_is_loaded_again(tmp_path):
     def ask(number):
         process.stdin.write(f'{{"id":"{number}","args":{{"args":{number}}}}}\n')
         process.stdin.flush()
-        return json.loads(process.stdout.readline())
+        return next(responses(process.stdout))
 
     assert ask(1)["value"] == 2
     # As long as before, and within the same second.
@@ -172,10 +172,12 @@ def worker(function, lines):
 
 def test_the_protocol():
     done = worker("functions:square", [{"id": "1", "args": {"x": 3}}, {"id": "2", "args": {"x": "a"}}])
-    first, second = sorted((json.loads(line) for line in done.stdout.splitlines()), key=lambda answer: answer["id"])
+    hello, *answers = map(json.loads, done.stdout.splitlines())
+    assert hello["hello"]["cancel"] is True
+    first, second = sorted(answers, key=lambda answer: answer["id"])
     assert first == {"id": "1", "value": 9}
     assert second["error"]["message"].startswith("TypeError: can't multiply")
-    assert "Traceback (most recent call last)" in done.stderr
+    assert "Traceback (most recent call last)" in second["error"]["traceback"]
     assert done.returncode == 0
 
 
@@ -185,7 +187,8 @@ def test_args_that_python_cannot_read_are_answered():
     done = subprocess.run(
         command, input=text, env=environment(), cwd=HERE, capture_output=True, text=True, timeout=WAIT_S, check=False
     )
-    assert json.loads(done.stdout)["error"]["code"] == "bad_arguments"
+    (response,) = responses(done.stdout.splitlines())
+    assert response["error"]["code"] == "bad_arguments"
 
 
 def test_a_worker_ends_with_its_node(tmp_path):
@@ -201,7 +204,8 @@ def test_a_worker_ends_with_its_node(tmp_path):
     with process:
         process.stdin.write(b'{"id":"1","args":{"s":3600}}\n')
         process.stdin.flush()
-        assert process.stderr.readline() == b"begun\n"
+        assert b"hello" in process.stdout.readline()
+        assert json.loads(process.stdout.readline()) == {"id": "1", "log": "begun"}
         process.stdin.close()
         process.stdout.close()
         assert process.wait(WAIT_S) == 1

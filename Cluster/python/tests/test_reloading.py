@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 import pytest
-from conftest import WAIT_S, environment, until, write_files
+from conftest import WAIT_S, environment, responses, until, write_files
 
 
 @contextlib.contextmanager
@@ -22,7 +22,7 @@ def worker(directory, target):
 
         def ask():
             print(json.dumps({"id": str(next(numbers)), "args": {}}), file=process.stdin, flush=True)
-            response = json.loads(process.stdout.readline())
+            response = next(responses(process.stdout))
             return response["value"] if "value" in response else response["error"]["message"]
 
         yield ask

@@ -103,8 +103,8 @@ class Chain:
             self._backlog.keep(future)
         return state == "cancelled"
 
-    def interrupt(self, futures: list[TaskFuture]) -> bool:
-        """Cancels tasks, running or not, without waiting. Returns False if the coordinator takes only one at a time."""
+    def interrupt(self, futures: list[TaskFuture]) -> None:
+        """Cancels tasks, running or not, without waiting."""
         sent = []
         for future in futures:
             if self._backlog.withdraw(future):
@@ -114,7 +114,7 @@ class Chain:
         # At most one request is under way, and it has all tasks without an index.
         if undelivered := next((future for future in sent if future.index is None), None):
             self._backlog.index_of(undelivered, CANCEL_S)
-        return self._control.interrupt(sent)
+        self._control.interrupt(sent)
 
     def withdraw_later(self, future: TaskFuture) -> None:
         self._backlog.withdraw_later(future)

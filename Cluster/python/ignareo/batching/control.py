@@ -55,17 +55,14 @@ class TaskControl:
             if not self._call("DELETE", f"/batches/{batch}/tasks?if=queued&index={listed}"):
                 return
 
-    def interrupt(self, futures: list[TaskFuture]) -> bool:
-        """Cancels running tasks too, without waiting. Returns False if the coordinator has no route for many tasks."""
-        for batch, indexes in _by_batch(futures):
-            # The last ones first, or they would start in the slots that the others free.
-            for listed in reversed(list(_lists(indexes))):
-                try:
+    def interrupt(self, futures: list[TaskFuture]) -> None:
+        """Cancels running tasks too, without waiting."""
+        with contextlib.suppress(ClusterError):
+            for batch, indexes in _by_batch(futures):
+                # The last ones first, or they would start in the slots that the others free.
+                for listed in reversed(list(_lists(indexes))):
                     with self._lock:
                         self._line.call("DELETE", f"/batches/{batch}/tasks?index={listed}", patience=PATIENCE_S)
-                except ClusterError as error:
-                    return not (isinstance(error, Refusal) and error.status in (404, 405))
-        return True
 
     def has_queued(self, batch: str) -> bool:
         return bool(self._call("GET", f"/batches/{batch}").get("queued"))

@@ -207,9 +207,8 @@ class Sender:
             return self._fail_refused(tasks, refusal)
         self._refused_since = self._stuck_since = None
         batch.count_accepted(len(tasks), len(body))
-        if "first_index" in receipt:
-            for index, (_, _, future) in enumerate(tasks, receipt["first_index"]):
-                future.batch, future.index = batch.id, index
+        for index, (_, _, future) in enumerate(tasks, receipt["first_index"]):
+            future.batch, future.index = batch.id, index
         return []
 
     def _fail_refused(self, tasks: list[Outgoing], refusal: Refusal) -> list[Outgoing]:

@@ -27,7 +27,6 @@ SPARE_THREADS = 10_000
 """Beyond `max_workers`, for calls that have timed out and still block."""
 ACCEPT_RETRY_S = 0.1
 HANDOVER_S = 60.0
-HANDOVER_BYTES = 4_096
 
 
 class Host:
@@ -98,7 +97,7 @@ class Host:
         """Lasts as long as the stub. If the handover fails, the stub exits and the node starts another."""
         with connection, contextlib.suppress(OSError):
             connection.settimeout(HANDOVER_S)
-            features, descriptors, _, _ = socket.recv_fds(connection, HANDOVER_BYTES, 2)
+            _, descriptors, _, _ = socket.recv_fds(connection, 1, 2)
             connection.settimeout(None)
             for descriptor in descriptors:
                 os.set_inheritable(descriptor, False)
@@ -107,7 +106,7 @@ class Host:
                     os.close(descriptor)
                 return
             requests, responses = descriptors
-            channel = Channel(requests, responses, features.decode().split(), owns_process=False)
+            channel = Channel(requests, responses, owns_process=False)
             server = Server(channel, self.calls, self._engine)
             self._engine.background(functools.partial(self._serve, server, channel, requests, connection))
             try:

@@ -20,7 +20,7 @@ def main(address: str) -> None:
         connection.connect(address)
         if peer_user(connection) != os.geteuid():
             raise SystemExit("the client has ended, and its socket belongs to another user")
-        features = [name for name in os.environ if name.startswith("IGNAREO_WORKER")]
-        socket.send_fds(connection, [" ".join(features).encode()], [0, 1])
+        # An empty message would look like the end of the connection.
+        socket.send_fds(connection, [b"\0"], [0, 1])
         # Returns when the client has closed the connection, or has ended.
         connection.recv(1)

@@ -36,8 +36,6 @@ def failure(command: str, status: int, output: str, offset: int = 0) -> Exceptio
     if not found:
         how = f"signal {-status}" if status < 0 else f"exit status {status}"
         return JobError(f"`ignareo {command}` ended with {how} before the job was complete. {output}".strip())
-    if message.startswith("flag --events: unknown"):
-        return JobError("the program `ignareo` is older than this package; upgrade it, or set IGNAREO to a newer one")
     is_input = message.startswith("standard input")
     if is_input:
         message = re.sub(r"\bline (\d+)", lambda match: f"input {int(match[1]) + offset}", message)

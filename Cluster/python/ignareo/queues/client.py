@@ -48,7 +48,7 @@ class QueueClient:
         if refusal.code == "no_queue":
             return f"there is no queue {self.name!r}; call create(), or run `ignareo queue {self.name} create`"
         if refusal.status == 404 and refusal.code not in ("no_batch", "no_task"):
-            return "the server has no queues; check that the URL is a coordinator's, of version 0.6.0 or newer"
+            return "the server has no queues; check that the URL is a coordinator's"
         title = f"{refusal.problem['title']}: " if {"title", "detail"} <= refusal.problem.keys() else ""
         return f"queue {self.name!r}: {title}{refusal}"
 

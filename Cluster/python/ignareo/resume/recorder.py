@@ -26,7 +26,7 @@ from ignareo.tasks import Kind
 SILENT_S = 1.0
 """A longer wait for running calls is explained."""
 UNSENDABLE_RESULT = re.compile(r"\S+ returned (an unserializable value|\d+ bytes as JSON)")
-"""The message of a worker, also one of an earlier release, whose function has succeeded."""
+"""The message of a worker whose function has succeeded."""
 
 _holders: dict[str, Recorder] = {}
 """By directory, because its file lock only keeps out other processes. Guarded by: the GIL."""

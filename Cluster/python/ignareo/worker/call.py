@@ -134,7 +134,7 @@ class Call:
     def _enter(self) -> None:
         self.raise_if_cancelled()
         current_task.set(self)
-        self._additions = self._additions or adding.Additions(self.function.prepare, self._channel.variables)
+        self._additions = self._additions or adding.Additions(self.function.prepare)
         adding.current.set(self._additions)
         if self._buffers is not None:
             pipes.listener.set(self)
@@ -170,7 +170,7 @@ class Call:
             with contextlib.suppress(OSError, ValueError):
                 self._buffers.close()
         kept = self.function.keep_error(None if self.is_cancelled else error)
-        self.response = error_response(self._channel, self.name, error, **kept)
+        self.response = error_response(self.name, error, **kept)
 
     def printed(self, text: str) -> None:
         *lines, rest = (self._unfinished_line + text).split("\n")
@@ -203,14 +203,11 @@ class Call:
             self._channel.output.send(values.dump({"id": self.name, "running": True, "traceback": stack}) + b"\n")
 
 
-def error_response(channel: Channel, name: str, error: BaseException, **overrides: Any) -> bytes:
+def error_response(name: str, error: BaseException, **overrides: Any) -> bytes:
     try:
         described = {**failures.describe(error, has_exception="exception" not in overrides), **overrides}
         line = values.dump({"id": name, "error": described})
     except Exception:  # The error is an object of the user's, and the task needs a response whatever it does.
         described = {"message": f"{type(error).__name__} (it cannot be described)", **overrides}
         line = values.dump({"id": name, "error": described})
-    if not channel.has_extensions:
-        # An older node logs no traceback by itself.
-        print(described.get("traceback", ""), end="", file=sys.stderr, flush=True)
     return line + b"\n"

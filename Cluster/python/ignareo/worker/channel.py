@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
-
-from ignareo.errors import TaskError
 from ignareo.gate.client import Gate
 from ignareo.worker.inbox import Inbox
 from ignareo.worker.outputs import DirectOutput, Output
@@ -13,13 +10,9 @@ from ignareo.worker.outputs import DirectOutput, Output
 class Channel:
     """Guarded by: its parts. `output` is replaced once, before the first task."""
 
-    def __init__(self, requests: int, responses: int, variables: Container[str], *, owns_process: bool) -> None:
-        """`variables` are the names in the environment that the node has given the worker."""
-        self.variables = variables
+    def __init__(self, requests: int, responses: int, *, owns_process: bool) -> None:
         self.owns_process = owns_process
         """False in a client, which outlives the channel and keeps its standard streams and files."""
-        self.has_extensions = "IGNAREO_WORKER_PROTOCOL" in variables
-        """Whether the node knows `hello`, `log` and `cancel`."""
         self.responses = responses
         self.output: Output = DirectOutput(responses, exits=owns_process)
         self.gate = Gate(self.send, is_replaceable=not owns_process)
@@ -29,9 +22,5 @@ class Channel:
         self.output.send(line)
 
     def open_gate(self) -> Gate:
-        if "IGNAREO_WORKER_PERMITS" not in self.variables:
-            raise TaskError(
-                "this node is too old for ignareo.Session and Transport, and cannot limit requests; upgrade it"
-            )
         self.inbox.expect_replies()
         return self.gate

@@ -1,6 +1,6 @@
 """What happens in a worker differently from its client's plan.
 
-The client gets these as `worker.source` in results, which all released nodes pass on, and warns about each.
+The client gets these as `worker.source` in results, and warns about each.
 """
 
 from __future__ import annotations

@@ -25,7 +25,7 @@ listener: ContextVar[Listener | None] = ContextVar("ignareo.listener")
 def open_channel() -> Channel:
     """Moves standard input and output to the channel. Everything else, subprocesses and libraries in C too, finds an
     empty input and writes into the node's log, or to the client of a local cluster."""
-    channel = Channel(os.dup(0), os.dup(1), frozenset(os.environ), owns_process=True)
+    channel = Channel(os.dup(0), os.dup(1), owns_process=True)
     source.node = channel.open_gate
     _replace(0, os.devnull, os.O_RDONLY)
     os.dup2(2, 1)
@@ -37,11 +37,10 @@ def open_channel() -> Channel:
                 _replace(descriptor, path, os.O_WRONLY)
     # In a pipe it would keep what is printed until there are 8 KiB of it.
     sys.stdout.reconfigure(line_buffering=True)  # type: ignore[union-attr]
-    if channel.has_extensions:
-        sys.stdout = TaskStream(sys.stdout, echoes=bool(relays), flushes_lines=False)
-        sys.stderr = TaskStream(sys.stderr, echoes=bool(relays), flushes_lines=True)
-        # A task's child process has no thread that would write the messages.
-        os.register_at_fork(after_in_child=lambda: listener.set(None))
+    sys.stdout = TaskStream(sys.stdout, echoes=bool(relays), flushes_lines=False)
+    sys.stderr = TaskStream(sys.stderr, echoes=bool(relays), flushes_lines=True)
+    # A task's child process has no thread that would write the messages.
+    os.register_at_fork(after_in_child=lambda: listener.set(None))
     return channel
 
 

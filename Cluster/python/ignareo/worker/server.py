@@ -75,8 +75,7 @@ class Server:
 
     def _greet(self) -> None:
         self._source = self._functions.source
-        if self._channel.has_extensions:
-            self._channel.send(values.dump({"hello": {"cancel": True, "source": self._source}}) + b"\n")
+        self._channel.send(values.dump({"hello": {"cancel": True, "source": self._source}}) + b"\n")
 
     def _take(self, text: bytes) -> None:
         may_have_tags = values.TAG_BYTES in text
@@ -106,7 +105,7 @@ class Server:
             if found is None:
                 raise
             refusal = TaskError(f"Python cannot read the args: {error}", code="bad_arguments", retryable=False)
-            self._channel.send(error_response(self._channel, found.group(1).decode(), refusal, effect=False))
+            self._channel.send(error_response(found.group(1).decode(), refusal, effect=False))
             return None
 
     def _resolve(self, request: dict[str, Any], may_have_tags: bool) -> Call | None:
@@ -114,7 +113,7 @@ class Server:
             function, args, kwargs = self._functions.resolve(request["args"], may_have_tags)
         except BaseException as error:  # Whatever a module does when it is imported.
             mark = {"load_failed": True} if self._functions.is_shipped else {}
-            self._channel.send(error_response(self._channel, request["id"], error, effect=False, **mark))
+            self._channel.send(error_response(request["id"], error, effect=False, **mark))
             return None
         if self._functions.source != self._source:
             self._greet()
