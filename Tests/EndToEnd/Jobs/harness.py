@@ -5,6 +5,7 @@ import contextlib
 import csv
 import dataclasses
 import inspect
+import itertools
 import json
 import os
 import pathlib
@@ -38,13 +39,16 @@ class Site:
     """`script(request)`, which may be async, returns a status or (status, body) or (status, body, headers)."""
 
     running: typing.ClassVar[list] = []
+    # The tests of stored data replace this, because a recorded URL has its port.
+    ports: typing.ClassVar = itertools.repeat(0)
 
     def __init__(self, script=lambda _: (200, "ok"), host="127.0.0.1", tls=None):
         self.script, self.requests = script, []
         self.changed = threading.Condition()
         self.loop = asyncio.new_event_loop()
         self.gate = asyncio.Event()
-        self.server = self.loop.run_until_complete(asyncio.start_server(self.serve, host, 0, backlog=4096, ssl=tls))
+        listening = asyncio.start_server(self.serve, host, next(Site.ports), backlog=4096, ssl=tls)
+        self.server = self.loop.run_until_complete(listening)
         self.url = f"{'https' if tls else 'http'}://{host}:{self.server.sockets[0].getsockname()[1]}"
         self.thread = threading.Thread(target=self.run, daemon=True)
         self.thread.start()
@@ -155,11 +159,11 @@ def post(url, **arguments):
 class Cluster:
     """A coordinator with its data in `data/`, and nodes; all log to `log`."""
 
-    def __init__(self, nodes=1, node_flags=(), coordinator_flags=()):
+    def __init__(self, nodes=1, node_flags=(), coordinator_flags=(), **addresses):
         self.members = []
         data = () if "--journal" in coordinator_flags else ("--data", "data")
         self.command = ("coordinator", *data, *coordinator_flags)
-        self.coordinator, ready = self.member(*self.command)
+        self.coordinator, ready = self.member(*self.command, **addresses)
         self.url, self.gossip = f"http://{ready['http']}", ready["gossip"]
         tags = [("--tag", f"number={number}") if nodes > 1 else () for number in range(nodes)]
         self.nodes = [self.member("node", "--join", self.gossip, *node_flags, *tag)[1]["http"] for tag in tags]

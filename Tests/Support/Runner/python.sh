@@ -35,6 +35,9 @@ jobs_tests() {
 # Takeovers and a failing database. They wait for leases most of their time.
 failover_tests() { run_pytest python -q Tests/EndToEnd/Failover; }
 
+# What each release has stored, from recorded archives.
+archives_tests() { Tests/Release/StoredData/run -q; }
+
 # The dashboard as a reader meets it: a cluster, and a browser that looks at it.
 browser_tests() {
   if ! is_there chromium-headless-shell; then
