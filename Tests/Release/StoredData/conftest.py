@@ -6,7 +6,9 @@ import socket
 
 import pytest
 from archives import HOME, RELEASES, Archive, Saved
+from database import Database
 from harness import Site
+from journals import StoredDatabase
 
 
 def pytest_addoption(parser):
@@ -57,3 +59,14 @@ def where(request, archive):
     """The flags of a job that runs in its own process, or on a cluster whose journal is in the archive."""
     # The release's node never returns, and its tasks would wait a minute for it.
     return archive.use_cluster(coordinator_flags=("--grace", "1")) if request.param == "cluster" else []
+
+
+@pytest.fixture(scope="session")
+def database_server():
+    with contextlib.closing(Database()) as server:
+        yield server.create()
+
+
+@pytest.fixture
+def database(database_server):
+    return StoredDatabase(database_server)
