@@ -77,7 +77,7 @@ final class TestCandidate: @unchecked Sendable {
 
   /// Expires the lease, as if its owner had stopped renewing it.
   func expireLease() async throws {
-    try await database.run(PostgresStatement("UPDATE ignareo_journals SET expires = now() - interval '1 s'"))
+    try await database.run(PostgresStatement("UPDATE ignareo_journals SET lease_expires = now() - interval '1 s'"))
   }
 
   func close() async {

@@ -79,6 +79,28 @@ def test_a_newer_schema(group, server, name):
     assert server.sql(contents, name) == before
 
 
+def test_the_first_schema_is_migrated_only_while_no_lease_is_renewed(group, server, name):
+    first = group.coordinator("a")
+    batch = first.submit(ECHO)
+    first.stop(signal.SIGTERM)
+    downgrade = (
+        "ALTER TABLE ignareo_journals RENAME lease_expires TO expires; DELETE FROM ignareo_schema WHERE version = 2"
+    )
+    server.sql(downgrade, name)
+    renew = "UPDATE ignareo_journals SET address = 'http://old:1', expires = now() + interval '1 hour'"
+    server.sql(renew, name)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        refused = pool.submit(refusal, group.journal)
+        while concurrent.futures.wait([refused], timeout=0.2).not_done:
+            server.sql(renew, name)
+    assert "http://old:1 still runs the journal" in refused.result()
+
+    server.sql("UPDATE ignareo_journals SET expires = now() + interval '1 s'", name)
+    first.start()
+    first.wait_until_active()
+    assert first.call(f"/batches/{batch}").status == 200
+
+
 def test_a_full_database(group, server, name):
     async def held(_):
         await site.gate.wait()

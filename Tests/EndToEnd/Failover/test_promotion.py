@@ -106,7 +106,7 @@ def test_a_coordinator_that_boots_with_the_old_primary_starts_no_second_group(gr
     old.stop()
     new.start()
     new.promote()
-    new.sql("UPDATE ignareo_journals SET expires = now()")
+    new.sql("UPDATE ignareo_journals SET lease_expires = now()")
     second = group.coordinator("b")
     second.submit(ECHO)
     second.stop(signal.SIGTERM)
@@ -165,7 +165,7 @@ def test_lost_requests_are_refused_by_every_later_coordinator(group, hosts, witn
         old.stop()
         new.start()
         new.promote()
-        new.sql("UPDATE ignareo_journals SET expires = now()")
+        new.sql("UPDATE ignareo_journals SET lease_expires = now()")
         if witness == "late":
             group.coordinator("b").wait_until_active()
         first.start()

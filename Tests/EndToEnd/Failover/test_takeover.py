@@ -228,7 +228,7 @@ def test_a_group_on_a_copy_of_the_database_leaves_the_live_one_alone(group, serv
     group.node()
     live.final_results(live.submit(ECHO))
     server.sql(f"CREATE DATABASE {name}_copy OWNER ignareo")
-    server.sql(server.dump(name) + "\nUPDATE public.ignareo_journals SET expires = now()", f"{name}_copy")
+    server.sql(server.dump(name) + "\nUPDATE public.ignareo_journals SET lease_expires = now()", f"{name}_copy")
     for trial in [group.coordinator(each, journal=url(server, name=f"{name}_copy")) for each in "ab"]:
         wait_until(lambda trial=trial: "twin_active" in trial.call("/readyz").text, "it finds the live coordinator")
         assert_ran_once(site, trial.name, 3, live.final_results(live.submit(posts(site, trial.name, 3))))

@@ -138,6 +138,18 @@ import Testing
     try JournalOpening("\(directory.path)/a/b").close()
   }
 
+  @Test("a directory of format 1 is raised to format 2, but only when it is opened for writing")
+  func raisedFormat() throws {
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = "\(directory.path)/format"
+    try AtomicFile.write(Array("ignareo journal 1\n".utf8), to: path)
+    try JournalOpening(locking: directory.path).close()
+    #expect(File.text(at: path) == "ignareo journal 1\n")
+    try JournalOpening(directory.path).close()
+    #expect(File.text(at: path) == "ignareo journal 2\n")
+  }
+
   @Test("a directory with another format version is rejected and left unchanged")
   func version() throws {
     let directory = TemporaryDirectory()

@@ -31,7 +31,7 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
   ///
   /// - Parameter directory: the journal's directory; nil for an in-memory journal.
   package init(directory: String?, access: Access, memory: Int, on loop: EventLoop, log: Log) throws {
-    do throws(JournalOpening.Refusal) { opening = try directory.map(JournalOpening.init) } catch {
+    do throws(JournalOpening.Refusal) { opening = try directory.map(JournalOpening.init(_:)) } catch {
       throw StartError(error.embeddedText ?? error.text)
     }
     let engine: any JournalEngine =

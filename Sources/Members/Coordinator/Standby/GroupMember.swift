@@ -42,7 +42,7 @@ final class GroupMember: @unchecked Sendable {
     self.options = options
     self.lifecycle = lifecycle
     database = try JournalDatabase(options.url, name: options.name, on: lifecycle.loop)
-    opening = try JournalOpening("\(configuration.dataDirectory)/cache")
+    opening = try JournalOpening(locking: "\(configuration.dataDirectory)/cache")
     follower = JournalFollower(
       database, try JournalCache(opening.directory, on: lifecycle.loop, log: lifecycle.log),
       dataDirectory: configuration.dataDirectory, log: lifecycle.log)
@@ -67,6 +67,8 @@ final class GroupMember: @unchecked Sendable {
       let seconds = Int(DatabaseLimits.startWait.inSeconds)
       log.warning("database_awaited", ["cause": cause, "effect": "it keeps trying for \(seconds) s, and then exits"])
     }
+    // If the database could not be migrated, the previous release can still use this cache.
+    try opening.raiseFormat()
     try await database.create(identity: "\(options.name)-\(FencedWriter.makeToken())")
     try await checkSetup()
     let membership = try await lifecycle.join(http: http, dataDirectory: configuration.dataDirectory)

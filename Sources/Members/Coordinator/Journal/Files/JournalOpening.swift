@@ -47,7 +47,9 @@ struct JournalOpening: Sendable {
   }
 
   /// The first line of the directory's `format` file, which names the version of the layout.
-  private static let format = "ignareo journal 1"
+  private static let format = "ignareo journal 2"
+  /// Every record of this format is valid in `format`. Coordinators that know only this one refuse `format`.
+  private static let firstFormat = "ignareo journal 1"
 
   /// Everything that was recovered from the directory.
   struct Contents: Sendable {
@@ -115,11 +117,20 @@ struct JournalOpening: Sendable {
   let directory: JournalDirectory
   /// Held until the process ends.
   private let lock: File.DetachedLock
-  /// Whether this process is the first to use the directory.
-  private let isNew: Bool
+  /// The format that the directory had; nil if this process is the first to use it.
+  private let foundFormat: String?
 
-  /// - Parameter path: the directory, which is created if it is missing.
+  /// Opens the directory for writing, and creates it if it is missing.
   init(_ path: String) throws(Refusal) {
+    try self.init(locking: path)
+    do { try raiseFormat() } catch {
+      close()
+      throw error
+    }
+  }
+
+  /// Opens the directory, but leaves it to the release that wrote it. Call `raiseFormat` before the first write.
+  init(locking path: String) throws(Refusal) {
     directory = JournalDirectory(path: path)
     do throws(FileError) {
       try Directory.createWithParents(path)
@@ -133,7 +144,7 @@ struct JournalOpening: Sendable {
         embeddedText: "another run\(Self.owner(of: directory)) uses the directory \(path); wait for it to end")
     }
     do throws(Refusal) {
-      isNew = try Self.checkFormat(of: directory)
+      foundFormat = try Self.checkFormat(of: directory)
       try Self.makeDurable(directory)
     } catch {
       lock.release()
@@ -142,6 +153,11 @@ struct JournalOpening: Sendable {
   }
 
   func close() { lock.release() }
+
+  /// Makes earlier releases refuse the directory, because they would corrupt what this one writes.
+  func raiseFormat() throws(Refusal) {
+    if foundFormat == Self.firstFormat { try Self.write(Self.format, to: "\(directory.path)/format") }
+  }
 
   // MARK: The directory
 
@@ -160,21 +176,22 @@ struct JournalOpening: Sendable {
 
   /// Checks the `format` file, or creates it if it is missing.
   ///
-  /// - Returns: whether the file was created.
-  private static func checkFormat(of directory: JournalDirectory) throws(Refusal) -> Bool {
+  /// - Returns: the stored format, or nil if the file was created.
+  private static func checkFormat(of directory: JournalDirectory) throws(Refusal) -> String? {
     let path = "\(directory.path)/format"
     // An empty file counts as missing. It was left in a new directory by a process that died before writing it.
     if let text = try content(at: path), !text.isEmpty {
-      guard text.split(separator: "\n").first.map(String.init) == format else {
+      let found = text.split(separator: "\n").first.map(String.init)
+      guard found == format || found == firstFormat else {
         throw Refusal(
           text: "\(path) contains '\(text.prefix(60).split(separator: "\n").first ?? "")', but this version reads "
             + "'\(format)': use the version that wrote the directory, or another directory with --data",
           embeddedText: "\(path) names an unknown format: use the version of Ignareo that wrote it")
       }
-      return false
+      return found
     }
     try write(format, to: path)
-    return true
+    return nil
   }
 
   /// Returns the identity by which nodes recognize the shards of this journal, and stores one if there is none. The
@@ -183,7 +200,7 @@ struct JournalOpening: Sendable {
   func identity(as name: String) throws(Refusal) -> String {
     let path = "\(directory.path)/identity"
     if let stored = try Self.content(at: path)?.split(separator: "\n").first { return String(stored) }
-    let identity = isNew ? "\(name)-\(String(UInt32.random(in: .min ... .max), radix: 36))" : name
+    let identity = foundFormat == nil ? "\(name)-\(String(UInt32.random(in: .min ... .max), radix: 36))" : name
     try Self.write(identity, to: path)
     return identity
   }

@@ -51,7 +51,8 @@ struct FencedCommit {
     var statements = [
       fenced(
         """
-        UPDATE ignareo_journals SET seq = $3, worked = $5, expires = clock_timestamp() + \(PostgresStatement.lease)
+        UPDATE ignareo_journals SET seq = $3, worked = $5,
+          lease_expires = clock_timestamp() + \(PostgresStatement.lease)
         WHERE id = $1 AND token = $2 AND seq IN ($3, $4)
         """, .integer(previous), .integer(Int(uptime)))
     ]

@@ -124,7 +124,7 @@ final class FencedWriter: @unchecked Sendable {
     abandon("the coordinator is no longer active")
     defer { client.close() }
     let release = PostgresStatement(
-      "UPDATE ignareo_journals SET token = NULL, expires = '-infinity' WHERE id = $1 AND token = $2",
+      "UPDATE ignareo_journals SET token = NULL, lease_expires = '-infinity' WHERE id = $1 AND token = $2",
       [.integer(journal.id), .text(token)])
     // If this fails, the lease expires by itself.
     _ = try? await client.execute([release], timeout: DatabaseLimits.closeWait)

@@ -67,11 +67,33 @@ final class JournalDatabase: @unchecked Sendable {
 
   /// Creates the tables, or upgrades them to this release's schema. Throws if a newer release has migrated them.
   private func migrate() async throws(PostgresError) {
+    guard try await storedVersion() < JournalSchema.version else { return }
+    // A former primary may still be writable, and must not be the only host with the new schema.
+    await hosts.preferPromotedHost()
+    let stored = try await storedVersion()
+    guard stored < JournalSchema.version else { return }
+    if stored == 1 { try await awaitFirstSchemaLeases() }
+    _ = try await client.execute(JournalSchema.migration(from: stored), timeout: DatabaseLimits.maxTimeout)
+  }
+
+  /// The version of the tables, or 0 if there are none. Throws if it is newer than this release's.
+  private func storedVersion() async throws(PostgresError) -> Int {
     let exists = try await run(JournalSchema.exists).first?.bool(0) == true
     let stored = exists ? try await run(JournalSchema.storedVersion).first?.integer(0) ?? 0 : 0
     guard stored <= JournalSchema.version else { throw .newerSchema(stored) }
-    guard stored < JournalSchema.version else { return }
-    _ = try await client.execute(JournalSchema.migration(from: stored), timeout: DatabaseLimits.maxTimeout)
+    return stored
+  }
+
+  /// Waits for the leases of killed coordinators to expire. Throws if one is renewed, because its holder is running.
+  private func awaitFirstSchemaLeases() async throws(PostgresError) {
+    let deadline = loop.now + DatabaseLimits.lease * 2
+    var expiry: String?
+    while let lease = try await run(JournalSchema.firstSchemaLease).first {
+      guard expiry == nil || expiry == lease.text(2), loop.now < deadline,
+        (try? await loop.sleep(for: DatabaseLimits.retryDelay)) != nil
+      else { throw .leaseOfOlderRelease(journal: lease.text(0) ?? "", holder: lease.text(1)) }
+      expiry = lease.text(2)
+    }
   }
 
   /// Creates the journal unless it exists.
@@ -200,8 +222,8 @@ final class JournalDatabase: @unchecked Sendable {
           key_id = CASE WHEN $4::text IS NULL OR EXISTS (SELECT FROM ignareo_secrets WHERE journal = id)
             THEN key_id ELSE $4 END,
           election = election + CASE WHEN token = $2 THEN 0 ELSE 1 END,
-          expires = clock_timestamp() + \(PostgresStatement.lease)
-        WHERE name = $1 AND (expires < clock_timestamp() OR token = $2 OR \(preempts))
+          lease_expires = clock_timestamp() + \(PostgresStatement.lease)
+        WHERE name = $1 AND (lease_expires < clock_timestamp() OR token = $2 OR \(preempts))
           AND (SELECT max(version) FROM ignareo_schema) = \(JournalSchema.version)
         RETURNING id, election, token, seq)
       INSERT INTO ignareo_elections SELECT id, election, token, seq + 1 FROM won ON CONFLICT DO NOTHING

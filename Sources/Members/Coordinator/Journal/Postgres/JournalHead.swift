@@ -41,10 +41,10 @@ struct JournalHead: Sendable {
   static func query(name: String) -> PostgresStatement {
     PostgresStatement(
       """
-      SELECT id, identity, token, seq, expires > clock_timestamp(), address, worked, key_id,
+      SELECT id, identity, token, seq, lease_expires > clock_timestamp(), address, worked, key_id,
         (SELECT string_agg(e.token || ' ' || e.first_seq, ',' ORDER BY e.number)
           FROM ignareo_elections e WHERE e.journal = id),
-        losses, losses > handled_losses, group_id::text, expires::text,
+        losses, losses > handled_losses, group_id::text, lease_expires::text,
         (SELECT \(LeaseOffer.state) FROM ignareo_elections e WHERE e.journal = id AND e.number = election)
       FROM ignareo_journals WHERE name = $1
       """, [.text(name)])

@@ -44,7 +44,8 @@ package enum JournalImport {
       "SELECT FROM ignareo_journals WHERE name = $1 AND \(isInUse)", [.text(options.name)])
     guard try await database.run(occupied).isEmpty else { throw notEmpty(options.name) }
     // Delete what an interrupted import has left under the temporary name.
-    try await database.run(delete(database.name, if: "expires < clock_timestamp()"), timeout: DatabaseLimits.importWait)
+    try await database.run(
+      delete(database.name, if: "lease_expires < clock_timestamp()"), timeout: DatabaseLimits.importWait)
     try await database.create(identity: source.identity)
     let token = FencedWriter.makeToken()
     let head = try await database.claim(token: token, address: "an import", keyID: options.key?.id)
@@ -76,7 +77,7 @@ package enum JournalImport {
 
   /// An SQL condition on `ignareo_journals`: the journal has an active coordinator or any data.
   private static let isInUse =
-    "(expires > clock_timestamp() OR EXISTS (SELECT FROM ignareo_changes WHERE journal = id))"
+    "(lease_expires > clock_timestamp() OR EXISTS (SELECT FROM ignareo_changes WHERE journal = id))"
 
   private static func delete(_ name: String, if condition: String) -> PostgresStatement {
     PostgresStatement("DELETE FROM ignareo_journals WHERE name = $1 AND \(condition)", [.text(name)])

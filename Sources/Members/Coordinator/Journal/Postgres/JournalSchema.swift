@@ -48,8 +48,27 @@ enum JournalSchema {
       // needs no TOAST index, which TRUNCATE would need free space to recreate.
       "CREATE TABLE ignareo_reserve (filler name) WITH (fillfactor = 10, vacuum_truncate = false)",
       fillReserve.sql,
-    ]
+    ],
+    [
+      // A coordinator of schema 1 may be running as a standby. Without this column it can neither take the lease nor
+      // commit.
+      "ALTER TABLE ignareo_journals RENAME expires TO lease_expires",
+      // The table is locked now. If such a standby has taken a lease since `firstSchemaLease` was read, this rolls back
+      // with an error that is retried.
+      """
+      DO $$ BEGIN
+        IF EXISTS (SELECT FROM ignareo_journals WHERE lease_expires > clock_timestamp()) THEN
+          RAISE serialization_failure USING MESSAGE = 'a coordinator took a lease during the migration';
+        END IF;
+      END $$
+      """,
+    ],
   ]
+
+  /// In schema 1, returns one unexpired lease of any journal: the journal's name, the holder's URL, and the expiry.
+  static let firstSchemaLease = PostgresStatement(
+    "SELECT name, address, expires::text FROM ignareo_journals WHERE expires > clock_timestamp() ORDER BY expires DESC "
+      + "LIMIT 1")
 
   /// Fills `ignareo_reserve` with about 1 MiB, if it is empty.
   static let fillReserve = PostgresStatement(

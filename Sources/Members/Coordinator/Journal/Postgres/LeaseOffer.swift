@@ -5,8 +5,8 @@ import Postgres
 /// can reach no node offers its lease, and a standby that can reach a node accepts. They communicate through the
 /// database, which may be the only thing that both can still reach.
 ///
-/// Each step is stored as a timestamp in the JSON of the `term` column of `ignareo_elections`, where older releases
-/// ignore it. A step expires unless it is repeated.
+/// Each step is stored as a timestamp in the JSON of the `term` column of `ignareo_elections`, which belongs to one
+/// election. A step expires unless it is repeated.
 enum LeaseOffer: String {
   case offered, accepted
 

@@ -8,7 +8,7 @@ import Loop
 /// knows its idempotency key, and tasks that may already have run would run again. This type finds such requests in
 /// this coordinator's local copy of the journal, so that their keys can be stored again and a repeat is rejected.
 ///
-/// Each key is encoded as the record of a deleted batch, so that older releases also reject a repeated submission.
+/// Each key is encoded as the record of a deleted batch, which the journal and its backups already keep.
 struct LostRequests: Sendable {
   private struct Request {
     /// The ID of the batch or pool (a collection of input items) that the request created or added to.

@@ -26,7 +26,8 @@ extension PostgresStatement {
   static func reportLoss(of journal: Int, after lossCount: Int) -> PostgresStatement {
     PostgresStatement(
       """
-      UPDATE ignareo_journals SET losses = $2 + 1, token = NULL, address = NULL, expires = clock_timestamp() + \(lease)
+      UPDATE ignareo_journals SET losses = $2 + 1, token = NULL, address = NULL,
+        lease_expires = clock_timestamp() + \(lease)
       WHERE id = $1 AND losses <= $2
       """, [.integer(journal), .integer(lossCount)])
   }
@@ -40,7 +41,7 @@ extension PostgresStatement {
     PostgresStatement(
       """
       SELECT pg_terminate_backend(pid) FROM ignareo_journals JOIN pg_stat_activity ON backend_xid = xmax
-      WHERE name = $1 AND (expires < clock_timestamp() OR token = $2)
+      WHERE name = $1 AND (lease_expires < clock_timestamp() OR token = $2)
         AND coalesce(wait_event, '') NOT IN ('relation', 'SyncRep')
       """, [.text(name), .text(token)])
   }
@@ -64,6 +65,13 @@ extension PostgresError {
         + "upgrade Ignareo, or use another database")
   }
 
+  static func leaseOfOlderRelease(journal: String, holder: String?) -> PostgresError {
+    .journal(
+      "the database needs a migration, but \(holder ?? "a coordinator") still runs the journal '\(journal)' with an "
+        + "older release. Nothing was changed. Upgrade all nodes first. Then stop all standbys and the active "
+        + "coordinator of every journal in this database, and start the new coordinators")
+  }
+
   var isLockTimeout: Bool { sqlState == "55P03" }
   var isUniqueViolation: Bool { sqlState == "23505" }
   var isUndefinedTable: Bool { sqlState == "42P01" }
@@ -77,18 +85,18 @@ extension PostgresError {
     !isAuthenticationFailure && sqlState.map { isReadOnly || $0.hasPrefix("08") || $0.hasPrefix("57P") } ?? true
   }
 
-  /// The server is unreachable, starting up or busy, or another coordinator is creating the same tables.
+  /// The server is unreachable, starting up or busy, or another coordinator is creating or migrating the same tables.
   var isTransientAtStart: Bool {
     // In order: cannot_connect_now, too_many_connections, unique_violation, duplicate_table, duplicate_object,
-    // serialization_failure and deadlock_detected.
-    sqlState.map { ["57P03", "53300", "23505", "42P07", "42710", "40001", "40P01"].contains($0) }
+    // undefined_column, serialization_failure and deadlock_detected.
+    sqlState.map { ["57P03", "53300", "23505", "42P07", "42710", "42703", "40001", "40P01"].contains($0) }
       ?? !isAuthenticationFailure
   }
 
   /// The error message, plus a remedy if the server's text does not suggest one.
   var messageWithAdvice: String {
     switch sqlState {
-    case "42501": "\(message) (it needs CREATE on its schema, and all privileges on the tables named ignareo_*)"
+    case "42501": "\(message) (it needs CREATE on its schema, and must own the tables named ignareo_* to migrate them)"
     case "53100": "the database is full: \(message)"
     default: message
     }
