@@ -120,7 +120,7 @@ let package = Package(
     machine(
       "Fetch",
       [
-        "Clockwork", "Checksum", "Digests", "JSON", "HTML", "Pattern", "Substitution", "HTTP", "Messages", "Crawl",
+        "Clockwork", "Checksum", "Digests", "JSON", "HTML", "Pattern", "HTTP", "Messages", "Crawl",
         "Flow", "Pagination",
       ]),
     machine("Cron", ["Clockwork"]),

@@ -31,7 +31,6 @@ def measure(rounds, quiet):
             workshop.available(
                 {
                     "ignareo": (None, lambda: ignareo(tasks)),
-                    "first release": (workshop.needs_released(), lambda: ignareo(tasks, [workshop.RELEASED])),
                     "gearmand": (
                         workshop.needs((gearmand, "gearman-job-server"), (client and worker, "libgearman-dev")),
                         lambda: gearman(gearmand, client, worker),
@@ -45,13 +44,13 @@ def measure(rounds, quiet):
             )
         )
     return [
-        contest.figure("dispatch", "rate", "tasks/s", [Goal("gearmand", 8), Goal("first release", 1)], higher_is_better=True),
-        contest.figure("dispatch-cpu", "cpu", "s for 1,000 tasks", [Goal("gearmand", 6), Goal("first release", 1)]),
+        contest.figure("dispatch", "rate", "tasks/s", [Goal("gearmand", 8)], higher_is_better=True),
+        contest.figure("dispatch-cpu", "cpu", "s for 1,000 tasks", [Goal("gearmand", 6)]),
     ]
 
 
-def ignareo(tasks, program=None, journal="files"):
-    with Cluster(program=program, journal=journal) as cluster, tempfile.NamedTemporaryFile() as results:
+def ignareo(tasks, journal="files"):
+    with Cluster(journal=journal) as cluster, tempfile.NamedTemporaryFile() as results:
         before = cluster.processor_seconds
         start = time.monotonic()
         flags = ["-sS", "-X", "POST", "-T", tasks, "-H", "Content-Type: application/x-ndjson", "-o", results.name]

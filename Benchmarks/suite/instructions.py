@@ -21,13 +21,10 @@ MOST = {"coordinator": 36_000, "node": 33_000}
 def measure(_rounds: int, quiet: bool) -> list[Figure]:
     if not workshop.program("valgrind"):
         raise SystemExit("instructions needs valgrind: run Benchmarks/setup")
-    contenders = {
-        "ignareo": (None, lambda: of_a_task(workshop.product("ignareo"))),
-        "first release": (workshop.needs_released(), lambda: of_a_task(workshop.RELEASED)),
-    }
+    contenders = {"ignareo": (None, lambda: of_a_task(workshop.product("ignareo")))}
     contest = Contest(1, quiet).run(workshop.available(contenders))
     return [
-        contest.figure(f"instructions-{role}", role, "a task", [Goal(limit=most), Goal("first release", 1)])
+        contest.figure(f"instructions-{role}", role, "a task", [Goal(limit=most)])
         for role, most in MOST.items()
     ]
 

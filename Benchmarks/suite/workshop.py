@@ -15,7 +15,6 @@ from peers.processor import processor_seconds
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PEERS = os.path.join(ROOT, "Benchmarks", "peers")
 PLACE = os.path.join(ROOT, ".benchmarks")
-RELEASED = os.path.join(ROOT, ".build", "released", ".build", "release", "ignareo")
 PREBUILT = os.environ.get("BENCHMARK_PROGRAMS")
 PYTHON = os.path.join(PLACE, "venv", "bin", "python")
 # sbin is no part of every user's path.
@@ -72,10 +71,6 @@ def counted(program: str, folder: str) -> list[str]:
     subprocess.run(["strip", "--strip-debug", "-o", f"{folder}/program", program], check=True)
     # Threads take turns there: unless that is fair, a member misses its probes and is taken for dead.
     return ["valgrind", "--tool=callgrind", "--fair-sched=yes", f"--callgrind-out-file={folder}/%p", f"{folder}/program"]
-
-
-def needs_released() -> str | None:
-    return needs((os.path.exists(RELEASED), "the first release, which Tests/Release/upgrade builds"))
 
 
 def pinned(core, command):

@@ -11,12 +11,13 @@ from .connection import Connection, Request
 from .gate import Gate
 
 TASK = re.compile(rb'^\{"index":(\d+),(?:.*?"url":"http://([^/]+))?(.*)$', re.MULTILINE)
+VARIANT = re.compile(rb'^\[(\d+),\d+,"http://([^/]+)')
 RESULT = b'{"index":%d,"status":"ok","value":{"status":200},"started_ms":0.1,"duration_ms":%d}\n'
 DURATIONS_MS = (100, 150, 200, 250, 300)
 # All that a real node reports, because the coordinator has to parse it.
 STATUS = {
     "role": "node",
-    "version": "0.5.0",
+    "version": "0.8.0",
     "capacity": 10000,
     "queued": 0,
     "coordinators": 0,
@@ -26,7 +27,7 @@ STATUS = {
     "loop_lag_ms": 0.524,
     "slow": False,
     "draining": False,
-    "messages": 13,
+    "messages": 19,
     "process": 4217718523516390,
     "shard_history": "7e104ade5998235f",
     "task_types": ["echo", "fail", "flow", "http", "sleep"],
@@ -47,6 +48,19 @@ STATUS = {
 }
 
 
+def tasks_of(body: bytes) -> list[tuple[bytes, bytes, bytes]]:
+    """The index and host of each task, and the rest of its line, or for a variant its template."""
+    tasks, template = [], b""
+    for line in body.splitlines():
+        if line.startswith(b'{"template":'):
+            template = line
+        elif variant := VARIANT.match(line):
+            tasks.append((variant[1], variant[2], template))
+        else:
+            tasks += TASK.findall(line)
+    return tasks
+
+
 class Shard:
     """Keeps its results until the coordinator acknowledges them, so that a restarted one can attach."""
 
@@ -56,7 +70,7 @@ class Shard:
 
     def attach(self, reader: Connection, after: int, held: list[int]) -> None:
         self.reader = reader
-        report = {"load": {}, "held": held} | ({"reasons": [["limit", len(held)]]} if held else {})
+        report = {"held": held} | ({"reasons": [["limit", len(held)]]} if held else {})
         reader.begin_stream(json.dumps(report, separators=(",", ":")).encode() + b"\n")
         self.send(self.results[after:])
 
@@ -117,7 +131,7 @@ class Node:
     def accept(self, request: Request, connection: Connection) -> None:
         for done in request.query.get("done", "").split(","):
             self.shards.pop(done, None)
-        tasks = TASK.findall(request.body)
+        tasks = tasks_of(request.body)
         shard = Shard(request, [int(index) for index, _, _ in tasks], connection)
         self.shards[request.query["id"]] = shard
         self.tasks_received[request.query["batch"]] += len(tasks)

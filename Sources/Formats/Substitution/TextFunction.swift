@@ -74,17 +74,3 @@ extension TextFunction {
     return NearestName.distance(functionName, candidate)
   }
 }
-
-extension TextFunction {
-  /// Returns whether a placeholder in the unparsed template `text` appears to use this function. This is a heuristic
-  /// that only searches for the function's name after a `|`, so it can also match outside a placeholder.
-  package func isUsed(in text: ArraySlice<UInt8>) -> Bool {
-    var rest = text
-    while let bar = rest.firstIndex(of: UInt8(ascii: "|")) {
-      rest = rest[(bar + 1)...].drop { $0 == 0x20 }
-      guard rest.starts(with: rawValue.utf8), let next = rest.dropFirst(rawValue.utf8.count).first else { continue }
-      if " |}".utf8.contains(next) { return true }
-    }
-    return false
-  }
-}

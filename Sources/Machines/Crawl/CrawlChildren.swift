@@ -204,7 +204,7 @@ package struct CrawlChildren: Sendable {
       }
       guard rate != inheritedRate || !isInheritedRateKnown else { return }
       if !plan.requestLimit.hasCustomKey { task.member("key", "@host") }
-      // Sets the highest rate to mean "no limit", because an older coordinator cannot remove an inherited member.
+      // The highest rate means "no limit", and replaces the inherited one.
       task.object("limit") { $0.member("rate_per_s", rate ?? TaskLimit.rateRange.upperBound) }
     }
     return JSONValue(trusted: writer.bytes[...])

@@ -22,13 +22,6 @@ package enum CrawlCredentials {
     return hasCredentials
   }
 
-  /// Whether the crawl relies on its nodes to skip action links (links that may log out or change data). Unless
-  /// `follow_actions` is set, it does so whenever it has credentials or secrets.
-  package static func forbidActions(in arguments: JSONValue) -> Bool {
-    guard let crawl = arguments["crawl"], crawl.kind == .object else { return false }
-    return crawl["follow_actions"]?.bool.map(!) ?? (arePresent(in: arguments) || Secrets.areUsed(in: arguments.bytes))
-  }
-
   private static func mayContainAPIKey(_ url: String?) -> Bool {
     url.flatMap { ParsedURL($0) }.map(Sensitivity.mayContainAPIKey) == true
   }

@@ -74,7 +74,7 @@ package final class CrawlPlan: Sendable {
   package convenience init?(json: JSONValue) {
     let fields = json.fields
     guard let id = fields["crawl"]?.int, let year = fields["year"]?.int, (0...9_999).contains(year),
-      var sites = fields["sites"]?.elements, let revision = CrawlRevision(rawValue: fields["revision"]?.int ?? 1)
+      var sites = fields["sites"]?.elements, let revision = CrawlRevision(stored: fields["revision"]?.int ?? 1)
     else { return nil }
     var abandoned: [String: String] = [:]
     json.forEachMember { key, value in
@@ -103,7 +103,7 @@ package final class CrawlPlan: Sendable {
     options.depth = fields["depth"]?.int
     options.maxPages = fields["max_pages"]?.int ?? options.maxPages
     options.checksExternal = fields["check_external"]?.bool == true
-    options.checksLinks = revision == .checkingLinks || fields["check_links"]?.bool == true
+    options.checksLinks = fields["check_links"]?.bool == true
     options.preview = fields["preview"].flatMap(SitePreview.init(json:))
     options.ignoresRobots = fields["ignore_robots"]?.bool == true
     options.followsActions = fields["follow_actions"]?.bool

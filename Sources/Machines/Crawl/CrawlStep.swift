@@ -23,7 +23,7 @@ package struct CrawlStep: Equatable, Sendable {
     /// evaluated again once the start URLs have shown whether that origin joins the scope.
     case moved
     /// Checks whether a page was removed, after a link to it has disappeared since an earlier crawl. Only a crawl with
-    /// the `cache` option has probes, and every node that supports that option knows this kind.
+    /// the `cache` option has probes.
     case probe
   }
 
@@ -84,7 +84,7 @@ package struct CrawlStep: Equatable, Sendable {
       defer { isFirstElement = false }
       if kind == nil {
         // Skips a leading revision number.
-        if isFirstElement, element.int.flatMap(CrawlRevision.init(rawValue:)) ?? .first != .first { return }
+        if isFirstElement, element.int.flatMap(CrawlRevision.init(stored:)) ?? .first != .first { return }
         kind = element.isString("page") ? .page : element.string.flatMap(Kind.init)
         isValid = isValid && kind != nil
       } else if count < Self.numberCount, let number = element.int.flatMap(UInt32.init(exactly:)) {
@@ -119,7 +119,7 @@ package struct CrawlStep: Equatable, Sendable {
     guard json.kind == .array, let digit = json.bytes.dropFirst().first(where: { !$0.isSpace }), digit.isDigit else {
       return .first
     }
-    return CrawlRevision(rawValue: Int(digit - UInt8(ascii: "0"))) ?? .second
+    return CrawlRevision(stored: Int(digit - UInt8(ascii: "0"))) ?? .second
   }
 
   /// Returns the key under which the batch holds this task, so that a node can drop further links to exactly this URL.

@@ -334,8 +334,8 @@ package struct LinkFilter: Sendable {
     var link = link
     let scope = plan.row == nil ? String(repeating: "+", count: plan.aliasCount) : plan.sites.map(\.name).joined()
     link.key = OnceKey(Array(("sitemap " + scope).utf8) + link.url.bytes)
-    // Under the first revision of the crawl rules, a node may lack SSRF protection for sitemaps, so sitemaps at other
-    // origins are skipped.
+    // A step of the first revision cannot record that a public site led to it, which SSRF protection needs. So sitemaps
+    // at other origins are skipped.
     let isForeign = plan.revision == .first && plan.siteIndex(of: link.url) == nil
     let reason = isForeign ? .scope : objection ?? skipReason(on: link, isPage: false, obeysRobots: obeysRobots)
     if let reason { children.skip(link, reason) } else { children.add(link, step, meta: meta) }

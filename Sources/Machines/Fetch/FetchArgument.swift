@@ -55,15 +55,12 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     let name: String
     let role: Role
     let traits: Traits
-    /// The feature that a node needs for the argument; nil if every node supports it.
-    let feature: NodeFeature?
 
-    init(_ argument: FetchArgument, _ name: String, _ role: Role, _ traits: Traits = [], needs: NodeFeature? = nil) {
+    init(_ argument: FetchArgument, _ name: String, _ role: Role, _ traits: Traits = []) {
       self.argument = argument
       self.name = name
       self.role = role
       self.traits = traits
-      feature = needs
     }
   }
 
@@ -74,12 +71,12 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     Row(.method, "method", .request),
     Row(.query, "query", .request, [.dependsOnURL, .notInCrawls]),
     Row(.headers, "headers", .request),
-    Row(.auth, "auth", .credential, needs: .oauth),
+    Row(.auth, "auth", .credential),
     Row(.body, "body", .request, .notInCrawls),
     Row(.bodyBase64, "body_base64", .request, .notInCrawls),
     Row(.json, "json", .request, .notInCrawls),
     Row(.form, "form", .request, .notInCrawls),
-    Row(.files, "files", .request, .notInCrawls, needs: .storedParts),
+    Row(.files, "files", .request, .notInCrawls),
     Row(.timeout, "timeout_s", .setting),
     Row(.followRedirects, "follow_redirects", .remedy),
     Row(.maxRedirects, "max_redirects", .remedy, .notInCrawls),
@@ -90,20 +87,19 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     Row(.clientCertificate, "client_cert", .credential),
     Row(.httpVersion, "http_version", .remedy),
     Row(.expectStatus, "expect_status", .setting),
-    Row(.want, "want", .setting, .choosesValue, needs: .wantedHTML),
-    Row(.save, "save", .request, [.readsBody, .choosesValue], needs: .downloads),
-    Row(.extract, "extract", .request, [.notInFlows, .readsBody, .parsesBody], needs: .selectors),
-    Row(.crawl, "crawl", .request, [.dependsOnURL, .notInFlows, .parsesBody, .addsTasks], needs: .crawls),
-    Row(.next, "next", .request, [.dependsOnURL, .notInFlows, .notInCrawls, .readsBody, .addsTasks], needs: .paging),
-    Row(.bodyFile, "body_file", .request, [.dependsOnURL, .notInCrawls], needs: .since(MessageVersion.pipeline)),
-    Row(.ignoreChecks, "ignore_checks", .remedy, needs: .since(MessageVersion.checks)),
-    Row(.okIf, "ok_if", .remedy, [.notInCrawls, .readsBody], needs: .since(MessageVersion.checks)),
-    Row(.each, "each", .request, [.notInFlows, .readsBody, .parsesBody], needs: .items),
-    Row(.follow, "follow", .request, .notInFlows, needs: .since(MessageVersion.items)),
-    Row(.cookies, "cookies", .credential, .notInFlows, needs: .since(MessageVersion.cookies)),
-    Row(
-      .markdown, "markdown", .request, [.notInFlows, .readsBody, .parsesBody], needs: .since(MessageVersion.markdown)),
-    Row(.cache, CacheArgument.name, .remedy, .notInFlows, needs: .since(MessageVersion.cache)),
+    Row(.want, "want", .setting, .choosesValue),
+    Row(.save, "save", .request, [.readsBody, .choosesValue]),
+    Row(.extract, "extract", .request, [.notInFlows, .readsBody, .parsesBody]),
+    Row(.crawl, "crawl", .request, [.dependsOnURL, .notInFlows, .parsesBody, .addsTasks]),
+    Row(.next, "next", .request, [.dependsOnURL, .notInFlows, .notInCrawls, .readsBody, .addsTasks]),
+    Row(.bodyFile, "body_file", .request, [.dependsOnURL, .notInCrawls]),
+    Row(.ignoreChecks, "ignore_checks", .remedy),
+    Row(.okIf, "ok_if", .remedy, [.notInCrawls, .readsBody]),
+    Row(.each, "each", .request, [.notInFlows, .readsBody, .parsesBody]),
+    Row(.follow, "follow", .request, .notInFlows),
+    Row(.cookies, "cookies", .credential, .notInFlows),
+    Row(.markdown, "markdown", .request, [.notInFlows, .readsBody, .parsesBody]),
+    Row(.cache, CacheArgument.name, .remedy, .notInFlows),
   ]
 
   static let names = table.map(\.name)
@@ -121,5 +117,4 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
   package var text: String { Self.names[Int(rawValue)] }
   package var role: Role { Self.table[Int(rawValue)].role }
   package var traits: Traits { Self.table[Int(rawValue)].traits }
-  var feature: NodeFeature? { Self.table[Int(rawValue)].feature }
 }

@@ -3,7 +3,6 @@ import Flow
 import HTTP
 package import JSON
 import Messages
-import Substitution
 
 /// The facts that a coordinator needs to schedule an `http` task or a `flow` (a task with several steps). They are read
 /// in one pass, without validation. A store is a named file location that a node declares.
@@ -15,8 +14,6 @@ package struct FetchOutline {
   /// Whether hedging (starting a second attempt while the first is slow) is forbidden. A POST or PATCH could be charged
   /// twice, and a download or an upload would be made twice.
   package private(set) var forbidsHedging = false
-  /// The lowest `MessageVersion` of a node that can run the task.
-  package private(set) var version = 1
   /// The stores that the task writes to, which its node must have.
   package private(set) var stores: [String] = []
   /// The stores from which the task uploads files.
@@ -29,26 +26,17 @@ package struct FetchOutline {
     case .http: if let args { read(request: args) }
     case .flow:
       let flow = FlowOutline(args)
-      let overrides = args?[FlowOverrides.name]
       for request in flow.requests { read(request: request) }
-      if let overrides { read(request: overrides) }
+      if let overrides = args?[FlowOverrides.name] { read(request: overrides) }
       url = flow.firstURL.map(JSONValue.string)
       isRepeatable = flow.isRepeatable
       forbidsHedging = forbidsHedging || flow.forbidsHedging
-      // Each `MessageVersion` constant is the protocol version that introduced a group of features.
-      if flow.hasTimedStep { require(MessageVersion.jobs) }
-      if flow.usesScraping { require(MessageVersion.scraping) }
-      for selector in flow.selectors { require(NodeFeature.version(forSelector: selector)) }
-      if overrides != nil || flow.requests.contains(where: { $0["save"] != nil }) { require(MessageVersion.pipeline) }
-      if let args, TextFunction.raw.isUsed(in: args.bytes) { require(MessageVersion.pipeline) }
     }
   }
 
-  /// Whether the task is a child task of a crawl that uses the second or a later revision of the crawl rules. Its node
-  /// then needs `meta.referrer`. Older nodes that reject `meta` never get such a task.
+  /// Whether the task is a child task of a crawl that uses the second revision of the crawl rules. Its node then needs
+  /// `meta.referrer`.
   package static func readsMeta(_ args: JSONValue) -> Bool { args["crawl"].map(CrawlStep.revision) ?? .first != .first }
-
-  private mutating func require(_ needed: Int) { version = max(version, needed) }
 
   /// Adds the argument's `store` to the list. The name and the list are capped, because the arguments are not validated
   /// yet.
@@ -65,7 +53,6 @@ package struct FetchOutline {
   private mutating func read(request: JSONValue) {
     request.forEachMember { key, value in
       guard let argument = FetchArgument(key) else { return }
-      if let feature = argument.feature { require(feature.version(for: value, in: request)) }
       switch argument {
       case .url: url = value
       case .method where !value.isNull:

@@ -7,11 +7,9 @@ internal import Substitution
 /// Parses the variables and steps of a flow (a task that runs a scripted sequence of HTTP requests). A step's verb is
 /// the JSON key that determines its kind, such as `get` or `extract`.
 extension PlanReader {
-  /// The verbs for web scraping. Only nodes with version 6 or later of the cluster's message protocol support them.
-  static let scrapingVerbs = ["if", "for_each", "repeat", "links", "collect", "add", "again"]
   static let verbs =
     RequestStep.Verb.allCases.map(\.rawValue) + ["extract", "poll", "sleep_s", "wait_until", "assert", "set"]
-    + scrapingVerbs
+    + ["if", "for_each", "repeat", "links", "collect", "add", "again"]
 
   /// Parses `vars` in order. Each variable may refer to earlier ones.
   ///

@@ -173,7 +173,7 @@ enum CoordinatorLimits {
   /// The size of the response body of a callback (webhook). Only the status code is used.
   static let maxCallbackResponseBytes = 64 << 10
   static let maxBatchNameBytes = 256
-  /// The number of unreachable or outdated nodes that are named in a batch's status or on the dashboard.
+  /// The number of unreachable nodes that are named in a batch's status.
   static let maxListedNodes = 3
   /// The number of leases (a node's right to send requests to a rate-limited host) that are checked for an unresponsive
   /// holder when a batch's status is shown.

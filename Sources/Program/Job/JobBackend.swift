@@ -55,9 +55,6 @@ package protocol JobBackend {
 
 /// The outcome of looking up a submission by its idempotency key.
 package enum KeyLookup: Equatable, Sendable {
-  /// The coordinator runs an older release that cannot look up keys. It also cannot let a batch inherit from another,
-  /// or change the settings of retried tasks.
-  case unsupported
   /// No batch was submitted with this key.
   case unused
   /// The submission was accepted, but its batch was deleted or lost.

@@ -31,7 +31,7 @@ package enum JobEvent: Sendable {
   case planned(RerunSummary)
   /// The output file has content but the job has no stored state, so `--only-new` cannot know which rows were sent.
   case outputWithoutState
-  /// The coordinator runs an older release that cannot apply changed settings to child tasks.
+  /// The stored job lacks the indexes of its child tasks, so changed settings cannot be applied to them.
   case addedTasksKeepSettings
 }
 

@@ -61,7 +61,7 @@ package final class JobRunner {
     else { return nil }
     // An older release computed request digests differently, and an earlier run may have mistaken the first row for
     // headings. Correct both, so that the rows still match.
-    try LegacyRequestDigests.adopt(&ledger, by: &input, results: store.results)
+    try Format2Digests.adopt(&ledger, by: &input, results: store.results)
     input.reconcileHeading(with: &ledger)
     // Discard a finished job if the input is an unrelated job, or if the command only adds `--repeatable`.
     let isReplaced = RerunPlan.replacesWrites(ledger, input) || Repeatability.isOnlyChange(ledger, input)
@@ -227,7 +227,7 @@ package final class JobRunner {
     store.prune()
     let resuming = ledger.record.isFinished ? nil : JobEvent.resuming(startedAt: ledger.record.startedAt)
     try await rounds.recover(&ledger, isDryRun: false)
-    if try await rounds.canResume(ledger) {
+    if rounds.canResume(ledger) {
       try checkConditions(ledger)
       resuming.map(emit)
       try await feed?.replay(ledger, input)

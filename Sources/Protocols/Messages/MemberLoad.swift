@@ -26,20 +26,19 @@ package struct MemberLoad: Equatable, Sendable {
   package var repeatableTypes: [String] = []
   /// The node's limit on connections per host; nil if it reports none.
   package var connectionsPerHost: Int?
-  /// The `MessageVersion` that the node supports.
-  package var version = 1
+  /// The node's protocol number; nil if it names none.
+  package var version: Int? = MessageVersion.current
   /// The names of the stores (named storage locations for files) that the node's tasks may save downloads to.
   package var stores: [String] = []
   /// The names of the stores that the node's tasks may upload from.
   package var readStores: [String] = []
-  /// An ID that changes each time the node starts; nil for older releases.
+  /// An ID that changes each time the node starts.
   package var process: Int?
-  /// The ID of the node's `ShardHistory`, its record of the groups of tasks that it has accepted; nil for older
-  /// releases.
+  /// The ID of the node's `ShardHistory`, its record of the groups of tasks that it has accepted.
   package var shardHistory: UInt64?
-  /// The node's wall-clock time when it responded, since the Unix epoch; nil for older releases.
+  /// The node's wall-clock time when it responded, since the Unix epoch.
   package var clockMicroseconds: Int64?
-  /// The node's CPU, memory and disk usage; nil for older releases.
+  /// The node's CPU, memory and disk usage.
   package var resources: MemberResources?
 
   package init(
@@ -60,6 +59,14 @@ package struct MemberLoad: Equatable, Sendable {
     self.taskTypes = taskTypes
   }
 
+  /// Whether the node has this process's protocol number. To a coordinator, any other node is absent.
+  package var isCompatible: Bool { version == MessageVersion.current }
+
+  /// Why this process does not work with a node that is not compatible, and the fix.
+  package func mismatch(release: String?, as role: String) -> String {
+    MessageVersion.mismatch(with: "it", release: release, number: version, as: role)
+  }
+
   /// Clamps a number that a node reported to `0...limit`. The limit is above any real value, yet low enough that a sum
   /// over all nodes cannot overflow.
   private static func clamped(_ number: Int, upTo limit: Int = 1_000_000_000) -> Int { max(0, min(number, limit)) }
@@ -71,6 +78,7 @@ package struct MemberLoad: Equatable, Sendable {
   /// Parsing takes a single pass, because a coordinator parses every node's status once a second.
   package init?(status bytes: [UInt8]) {
     self.init(capacity: 0, running: 0)
+    version = nil
     var capacity: Int?
     let status = try? JSONValue.parse(bytes[...]) { key, value in
       if key == "capacity" { capacity = value.int } else { read(key, value) }
@@ -91,7 +99,7 @@ package struct MemberLoad: Equatable, Sendable {
     case "loop_lag_ms": loopLagMilliseconds = Self.clamped(value.double ?? 0)
     case "slow": isSlow = value.bool ?? false
     case "draining": isDraining = value.bool ?? false
-    case "messages": version = value.int ?? 1
+    case "messages": version = value.int
     case "process": process = value.int
     case "shard_history": shardHistory = value.string.flatMap { UInt64($0, radix: 16) }
     case "clock_us": clockMicroseconds = value.int.map { Int64(Self.clamped($0, upTo: 1 << 53)) }
@@ -119,7 +127,7 @@ package struct MemberLoad: Equatable, Sendable {
   /// more detail than `workerSlots` holds.
   package func write(into object: inout JSONWriter) {
     writeLoad(into: &object)
-    object.member(MessageVersion.name, version)
+    object.member(MessageVersion.name, ifPresent: version)
     object.member("process", ifPresent: process)
     object.member("shard_history", ifPresent: shardHistory.map { String($0, radix: 16) })
     object.member("clock_us", ifPresent: clockMicroseconds.map { Int($0) })

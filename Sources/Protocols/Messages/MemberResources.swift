@@ -22,8 +22,8 @@ package struct MemberResources: Equatable, Sendable {
 
   /// The number of CPU cores in use, rounded to three decimals.
   package let cpu: Double
-  /// The number of cores that the member may use, as an integer, because older coordinators read a fraction as 0. See
-  /// `cpuQuota` for a fractional limit.
+  /// The number of cores that the member may use, which the API documents as an integer. See `cpuQuota` for
+  /// a fractional limit.
   package let cpuLimit: Int
   /// The cgroup's CPU quota in cores, rounded to three decimals; nil if there is none.
   package let cpuQuota: Double?

@@ -77,15 +77,10 @@ package enum ShardLine: Sendable {
 
   /// Writes a `held` line, which lists the tasks that have not started.
   ///
-  /// The line includes an empty `load` member, so that a coordinator of the first release, which does not know `held`,
-  /// treats the line as a load report.
-  ///
-  /// The reason why each task waits is in a separate member, `reasons`, so that a coordinator of `MessageVersion` 2 can
-  /// ignore it. The reasons are run-length encoded as `[reason, count]` pairs in the order of `held`. The member is
-  /// omitted if every reason is `capacity`.
+  /// The member `reasons` says why each task waits, run-length encoded as `[reason, count]` pairs in the order of
+  /// `held`. It is omitted if every reason is `capacity`.
   package static func write(held tasks: [HeldTask], into writer: inout JSONWriter) {
     writer.object { line in
-      line.object("load") { _ in }
       line.array("held") { array in for task in tasks { array.int(task.index) } }
       guard tasks.contains(where: { $0.reason != .capacity }) else { return }
       line.array("reasons") { runs in
@@ -214,7 +209,7 @@ package enum ShardLine: Sendable {
       attemptError.pausesBatch = pausesBatch
       attemptError.failedStore = pausesBatch ? failedStore : nil
       attemptError.hasFailedToLoad = hasFailedToLoad
-      // Older nodes send neither `responded` nor `denied`, so both are also derived from the HTTP status.
+      // A task type may report an HTTP status without `responded` or `denied`, so both are also derived from it.
       let httpStatus = error["http"]?["status"]?.int ?? 0
       attemptError.hadResponse = hadResponse || httpStatus != 0
       attemptError.isAccessDenied = isAccessDenied || (401...403).contains(httpStatus) && !attemptError.isRetryable

@@ -17,8 +17,6 @@ package struct ShardParameters: Sendable, Equatable {
   /// tasks that have not started to the coordinator. The node keeps this timer itself, because the coordinator may be
   /// unavailable to cancel the tasks.
   package let beginWithin: Duration?
-  /// The coordinator's `MessageVersion`, which determines what the response may contain.
-  package let version: Int
   /// The durable length of the batch's results log in the coordinator's journal (its stored tasks and results). The
   /// node records it, so that a coordinator that restarts from a stale copy of the journal can be detected.
   package var durableBytes = 0
@@ -38,7 +36,7 @@ package struct ShardParameters: Sendable, Equatable {
 
   package init(
     id: UUIDv7, batch: String?, sender: ShardSender, acknowledgedShards: [UUIDv7] = [], trace: TraceParent? = nil,
-    beginWithin: Duration? = nil, version: Int = MessageVersion.current
+    beginWithin: Duration? = nil
   ) {
     self.trace = trace
     self.beginWithin = beginWithin
@@ -46,7 +44,6 @@ package struct ShardParameters: Sendable, Equatable {
     self.batch = batch
     self.sender = sender
     self.acknowledgedShards = acknowledgedShards
-    self.version = version
   }
 
   package init(_ query: Query) throws(QueryParameterError) {
@@ -56,7 +53,6 @@ package struct ShardParameters: Sendable, Equatable {
     trace = query[TraceParent.field].flatMap { TraceParent($0) }
     beginWithin =
       query[Self.beginWithinParameter] == nil ? nil : .milliseconds(try query.number(Self.beginWithinParameter))
-    version = max(1, try query.number(MessageVersion.name))
     durableBytes = try query.number("durable_bytes")
     history = query["history"].flatMap { UInt64($0, radix: 16) }
     hasStorePeer = query["store_peer"] == "true"
@@ -78,7 +74,7 @@ package struct ShardParameters: Sendable, Equatable {
       queryItems.append(
         Query.Item(name: Self.beginWithinParameter, value: String(Int(beginWithin.inMilliseconds.rounded(.up)))))
     }
-    if version > 1 { queryItems.append(Query.Item(name: MessageVersion.name, value: String(version))) }
+    queryItems.append(Query.Item(name: MessageVersion.name, value: String(MessageVersion.current)))
     if durableBytes > 0 { queryItems.append(Query.Item(name: "durable_bytes", value: String(durableBytes))) }
     if let history { queryItems.append(Query.Item(name: "history", value: String(history, radix: 16))) }
     if hasStorePeer { queryItems.append(Query.Item(name: "store_peer", value: "true")) }

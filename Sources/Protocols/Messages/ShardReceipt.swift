@@ -4,8 +4,6 @@ package import HTTP
 /// The query of `PATCH /shards`, with which a coordinator acknowledges the result lines that it has stored durably. The
 /// node can then discard those lines. One receipt covers one or more shards (groups of tasks sent to the node).
 package struct ShardReceipt: Sendable, Equatable {
-  /// The first `MessageVersion` in which coordinators send receipts.
-  package static let version = 3
   /// The minimum size of a task's result value that counts toward `intervalBytes`. Smaller values do not trigger a
   /// receipt, because they can wait until the coordinator acknowledges their whole shard.
   package static let largeValueBytes = 4 << 10

@@ -1,5 +1,3 @@
-package import HTTP
-
 /// The names of the headers in a node's responses to `/shards` requests.
 ///
 /// A shard is a group of tasks that a coordinator sends to one node in one request. The epoch is the coordinator's
@@ -20,12 +18,4 @@ package enum ShardResponseHeader {
   package static let epoch = "Ignareo-Epoch"
   /// Sent along with `epoch`: the token (a per-process ID) of the coordinator process that holds that epoch.
   package static let term = "Ignareo-Term"
-
-  /// Returns the node's latest epoch, given a response that rejects a request for a stale epoch. Nodes of the first
-  /// release send no `epoch` header, so the fallback is the largest number in `detail`, an error message such as "epoch
-  /// 5 is older than 9."
-  package static func epoch(_ headers: HTTPHeaders, detail: String?) -> Int? {
-    if let reported = headers[epoch].flatMap({ Int($0) }) { return reported }
-    return detail?.split { !$0.isASCII || !$0.isNumber }.compactMap { Int($0) }.max()
-  }
 }

@@ -9,11 +9,11 @@ package struct ShardSender: Sendable, Hashable {
   /// The coordinator's identity, which it keeps across restarts and failovers.
   package let name: String
   package let epoch: Int
-  /// A per-process ID that distinguishes two processes with the same epoch, called `term` on the wire; nil for older
-  /// coordinators.
-  package let token: UInt64?
+  /// A per-process ID that distinguishes two processes with the same epoch, called `term` on the wire.
+  package let token: UInt64
 
-  package init(name: String, epoch: Int, token: UInt64? = nil) {
+  /// The defaults stand for no coordinator, as in an operator's request.
+  package init(name: String = "", epoch: Int = 0, token: UInt64 = 0) {
     self.name = name
     self.epoch = epoch
     self.token = token
@@ -22,16 +22,17 @@ package struct ShardSender: Sendable, Hashable {
   package init(_ query: Query) throws(QueryParameterError) {
     name = query["coordinator"] ?? ""
     epoch = try query.number("epoch")
-    token = try query["term"].map { text throws(QueryParameterError) in
-      guard let token = UInt64(text, radix: 16) else {
-        throw QueryParameterError(name: "term", text: text, expected: "up to 16 hexadecimal digits")
-      }
-      return token
+    let term = query["term"] ?? "0"
+    guard let token = UInt64(term, radix: 16) else {
+      throw QueryParameterError(name: "term", text: term, expected: "up to 16 hexadecimal digits")
     }
+    self.token = token
   }
 
   package var queryItems: [Query.Item] {
-    [Query.Item(name: "coordinator", value: name), Query.Item(name: "epoch", value: String(epoch))]
-      + (token.map { [Query.Item(name: "term", value: String($0, radix: 16))] } ?? [])
+    [
+      Query.Item(name: "coordinator", value: name), Query.Item(name: "epoch", value: String(epoch)),
+      Query.Item(name: "term", value: String(token, radix: 16)),
+    ]
   }
 }

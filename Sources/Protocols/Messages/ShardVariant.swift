@@ -8,9 +8,6 @@ package import JSON
 ///     [8,1,"http://a/3","third"]
 ///
 /// A variant lists the task's index in its batch, the attempt number, the URL and optionally the ID.
-///
-/// An older node does not support templates and variants. They lack the `index` member of an ordinary task line
-/// (`ShardTask`), so such a node rejects the whole shard instead of failing individual tasks.
 package struct ShardVariant {
   private static let templateStart = Array(#"{"template":"#.utf8)
 

@@ -50,10 +50,8 @@ extension TaskLimit {
       guard let number = value.int, number > 0 else { throw Self.invalid(key.string, "an integer from 1", value) }
       concurrency = number
     case "auto":
-      // `"auto":false` is invalid because older nodes reject any `auto` member. The scheduler avoids those nodes for a
-      // task with `"auto":true`. It would not avoid them for a task with `"auto":false`, which could then fail on one.
-      guard value.bool == true else { throw Self.invalid(key.string, "true or omitted", value) }
-      isAuto = true
+      guard let isAuto = value.bool else { throw Self.invalid(key.string, "true or false", value) }
+      self.isAuto = isAuto
     case "outage_timeout_s":
       guard let seconds = value.double, Self.outageSecondsRange.contains(seconds) else {
         throw Self.invalid(key.string, "a number of seconds from 0.001 to 2592000 (30 days)", value)

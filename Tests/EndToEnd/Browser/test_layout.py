@@ -57,8 +57,7 @@ CanvasRenderingContext2D.prototype.fillText = function (text, ...rest) {
   fillText.call(this, text, ...rest);
 };
 import("/assets/live.js").then(({ live }) => {
-  const outdated = { count: 33, names: names.slice(0, 3) };
-  const fleet = { names, nodes: names.map((_, slot) => [slot, 0, 100, 0]), cluster: { ...live.cluster, outdated } };
+  const fleet = { names, nodes: names.map((_, slot) => [slot, 0, 100, 0]) };
   for (const [key, value] of Object.entries(fleet)) Object.defineProperty(live, key, { get: () => value, set() {} });
   window.drawn.clear();
   done();
@@ -67,7 +66,7 @@ import("/assets/live.js").then(({ live }) => {
 
 
 @pytest.mark.parametrize("width", [1400, 390])
-def test_forty_nodes_have_distinct_tiles_and_the_outdated_ones_are_named(solo, width):
+def test_forty_nodes_have_distinct_tiles(solo, width):
     page, _ = solo
     names = [f"host-10-0-{n % 3}-{n * 5}.internal-7947" for n in range(33)] + [f"gpu-{n}" for n in range(7)]
     page.driver.set_window_size(width, 1000)
@@ -75,7 +74,7 @@ def test_forty_nodes_have_distinct_tiles_and_the_outdated_ones_are_named(solo, w
         page.open("/nodes")
         page.sees("h1", "healthy")
         page.driver.execute_async_script(SHOW_FLEET, names)
-        assert "and 30 more" in page.sees(".outdated", "33 nodes outdated")
+        page.until(lambda: page.driver.execute_script("return window.drawn.size") >= len(names))
         labels = page.driver.execute_script("return [...window.drawn]")
     finally:
         page.driver.set_window_size(1400, 1000)

@@ -296,13 +296,6 @@ def test_a_cache_in_s3_is_refused(cluster, monkeypatch):
     assert ("needs a directory" in row["error"]["message"], site.requests) == (True, [])
 
 
-def test_an_old_coordinator_is_refused():
-    coordinator = Site(lambda _: (200, {"nodes": [], "messages": 13}))
-    done = ignareo("run", "http://127.0.0.1:1/", "--cache", "c", "--store", "s", "--coordinator", coordinator.url)
-    assert (done.returncode, "too old for --cache" in done.stderr) == (2, True), done.stderr
-    assert {request.method for request in coordinator.requests} == {"GET"}
-
-
 @pytest.mark.parametrize("words", [[], ["--markdown"]])
 def test_a_copy_without_its_owner_is_updated_unless_it_was_edited(words):
     site = WatchedSite({"/a.html": page("a"), "/b.html": page("b")})

@@ -401,15 +401,6 @@ def test_an_invalid_row_or_a_password_fails_only_its_row():
     assert "hunter2" not in json.dumps(rows) + done.stdout + done.stderr
 
 
-@pytest.mark.parametrize("words", [["sites.txt"], ["http://a.test/", "--max-pages-per-site", "3"]])
-def test_an_old_coordinator_is_refused(words):
-    coordinator = Site(lambda _: (200, {"nodes": [], "messages": 17}))
-    write("sites.txt", ["a.test"])
-    done = ignareo("crawl", *words, "--coordinator", coordinator.url)
-    assert (done.returncode, "is too old for" in done.stderr) == (2, True), done.stderr
-    assert {request.method for request in coordinator.requests} == {"GET"}
-
-
 @pytest.mark.parametrize(
     ("words", "message"),
     [

@@ -127,22 +127,6 @@ def test_a_late_collision_in_a_streamed_submission_creates_no_batch(cluster):
 
 
 @pytest.mark.parametrize(
-    ("flags", "is_refused"),
-    [
-        ("-b a=1", True),
-        ("", False),
-        ("-b a=1 --follow-actions", False),
-        ("-b a=1 --ignore-check old_coordinator", False),
-    ],
-)
-def test_a_logged_in_crawl_needs_a_coordinator_that_routes_it(flags, is_refused):
-    old = Site(lambda request: (200, {"batches": []}) if request.method == "GET" else 400)
-    done = ignareo("crawl", Site().url, "--coordinator", old.url, *flags.split())
-    assert ("--ignore-check old_coordinator" in done.stderr) == is_refused
-    assert any(request.method == "POST" for request in old.requests) != is_refused
-
-
-@pytest.mark.parametrize(
     ("flags", "error"),
     [
         (["-H", "Authorization: {{$secret.KEY}}"], "export KEY and add --secret KEY"),

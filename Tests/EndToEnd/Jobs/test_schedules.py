@@ -213,18 +213,6 @@ def test_too_large_an_input_is_refused(cluster, megabytes):
     assert json.loads(cluster.call("/schedules")[1]) == {"schedules": []}
 
 
-@pytest.mark.parametrize(
-    "words",
-    [["submit", URL, *NIGHTLY], ["crawl", URL, *NIGHTLY], ["schedules"], ["schedule", "nightly", "pause"]],
-    ids=lambda words: words[0],
-)
-def test_a_coordinator_without_the_routes_is_called_older(words):
-    problem = json.dumps({"status": 404, "type": "urn:ignareo:problem:not_found", "title": "Not found"})
-    old = Site(lambda _: (404, problem, {"Content-Type": "application/problem+json"}))
-    done = ignareo(*words, "--coordinator", old.url)
-    assert (done.returncode, "upgrade it to use schedules" in done.stderr) == (1, True), done.stderr
-
-
 def test_a_misspelled_task_type_and_an_invalid_line_are_reported_before_the_first_tick(cluster, tmp_path):
     cluster = cluster()
     until(lambda: "echo" in cluster.call("/task-types")[1])

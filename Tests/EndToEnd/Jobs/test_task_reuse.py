@@ -37,9 +37,9 @@ def test_a_node_leaves_out_the_links_that_this_coordinator_process_has_sent(clus
 
     def additions(number, path, crawl, context=(), epoch=1):
         task = {"index": number, "attempt": 1, "task": "http", "args": {"url": site.url + path, "crawl": crawl}}
-        query = f"id=00000000-0000-7000-8000-{number:012}&batch=b&coordinator=test&epoch={epoch}&messages=8"
+        query = f"id=00000000-0000-7000-8000-{number:012}&batch=b&coordinator=test&epoch={epoch}&term={epoch}"
         body = "".join(json.dumps(line, separators=(",", ":")) + "\n" for line in [*context, task]).encode()
-        request = urllib.request.Request(f"http://{node}/shards?{query}", body)
+        request = urllib.request.Request(f"http://{node}/shards?{query}&messages=19", body)
         request.add_header("Content-Type", "application/x-ndjson")
         with urllib.request.urlopen(request, timeout=TIMEOUT_S) as response:
             return next(line["add"] for line in map(json.loads, response) if "index" in line)

@@ -25,7 +25,7 @@ func fuzzTaskLines(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 }
 
 private func roundTrip(_ tasks: [ArraySlice<UInt8>]) -> [ArraySlice<UInt8>] {
-  var writer = ShardTaskWriter(version: MessageVersion.current)
+  var writer = ShardTaskWriter()
   var shard = [UInt8]()
   for task in tasks { writer.write(index: 0, attempt: 1, task: task, into: &shard) }
   var variants: URLVariants?

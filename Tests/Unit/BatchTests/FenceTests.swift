@@ -61,14 +61,14 @@ private struct Bench {
   }
 
   mutating func see(_ node: String, process: UInt64 = 1) -> [String] {
-    take(.nodeSeen(node, supportsClaims: true, process: process))
+    take(.nodeSeen(node, process: process))
   }
 
   mutating func respond(_ node: String, epoch: Int = 1_000, token: UInt64?, bytes: Int = 100, isActive: Bool = false)
     -> [String]
   {
     var record = ClaimRecord()
-    record.holder = ClaimHolder(epoch: epoch, token: token)
+    record.holder = token.map { ClaimHolder(epoch: epoch, token: $0) }
     record.durableBytes = [batch: bytes]
     record.isHolderAlive = isActive
     return take(.inspected(node, request: requests[node] ?? 0, record))
@@ -276,11 +276,12 @@ private struct Bench {
       bench.respond("a", token: 1, bytes: 150) == ["doubt stale"] && bench.take(.doubtRecorded) == ["claim a at 1001"])
   }
 
-  @Test("a successor deposes the coordinator permanently", arguments: [UInt64?.some(3), nil])
-  func deposed(token: UInt64?) {
+  @Test("a successor deposes the coordinator permanently", arguments: [true, false])
+  func deposed(isRefused: Bool) {
     var bench = Bench.active()
     bench.take(.nodeGone("a"))
-    #expect(bench.take(.refused(by: "a", ClaimHolder(epoch: 2_000, token: token))) == [])
+    #expect(
+      bench.take(isRefused ? .refused(by: "a", ClaimHolder(epoch: 2_000, token: 3)) : .successorSeen(on: "a")) == [])
     #expect(bench.fence.standing == .deposed(node: "a") && !bench.fence.sendsWebhooks)
     #expect(bench.see("b") + bench.take(.takeOver(reusesItems: false)) == [])
   }
@@ -298,12 +299,10 @@ private struct Bench {
 
   @Test("if a node has a higher epoch because the clock was set back, the coordinator stores a still higher one")
   func clockSetBack() {
-    var bench = Bench(term(1))
-    #expect(bench.see("a") + bench.respond("a", epoch: 7_000, token: nil) == ["probe a", "store 7001"])
+    var bench = Bench(second)
+    #expect(bench.see("a") + bench.respond("a", epoch: 7_000, token: 1) == ["probe a", "store 7001"])
     #expect(bench.take(.stored(isDurable: false)) == [] && bench.take(.wake, after: .seconds(1)) == ["store 7001"])
     #expect(bench.take(.stored(isDurable: true)) == ["claim a at 7001"])
-    #expect(bench.take(.nodeSeen("released", supportsClaims: false)) == ["admit released"])
-    #expect(bench.take(.refused(by: "released", ClaimHolder(epoch: 8_000, token: nil))) == ["store 8001"])
     #expect(bench.fence.sender.epoch == 7_001 && bench.fence.standing == .active)
   }
 

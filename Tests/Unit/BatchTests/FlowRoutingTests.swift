@@ -6,29 +6,24 @@ import Testing
 @testable import Batch
 
 @Suite struct FlowRoutingTests {
-  private static let scraping = NodeTag(name: "@messages:\(MessageVersion.scraping)", value: "")
-
   private static func spec(_ step: String) throws -> TaskSpec {
     try TaskSpec(JSONValue.parse(#"{"task":"flow","args":{"steps":[\#(step)]}}"#))
   }
 
-  @Test(
-    "a flow with a newer kind of step is not sent to a node of an earlier release",
-    arguments: [
-      (#"{"extract":{"t":{"from":"p.body","regex":"a"}}}"#, false), (#"{"set":{"links":{"if":1}}}"#, false),
-      (#"{"extract":{"t":{"from":"p.body","regex":"a","all":true}}}"#, true),
-      (#"{"extract":{"t":{"from":"p.body","css":"a"}}}"#, true), (#"{"links":"p","as":"l"}"#, true),
-      (#"{"collect":{"l":1}}"#, true), (#"{"if":{},"do":[]}"#, true), (#"{"repeat":[]}"#, true),
-      (#"{"for_each":[],"do":[]}"#, true), (#"{"add":{"task":"echo"}}"#, true), (#"{"again":{}}"#, true),
-    ])
-  func needs(step: String, isNew: Bool) throws {
-    #expect(try Self.spec(step).traits.constraint.tags.contains(Self.scraping) == isNew)
+  @Test("a flow is routed to the store from which it uploads, and to no other tag")
+  func store() throws {
+    let spec = try Self.spec(#"{"put":"http://h","body_file":{"store":"s","path":"a"}},{"links":"p","as":"l"}"#)
+    #expect(spec.traits.constraint.tags.map(\.name) == ["@read-store:s"] && spec.forbidsHedging)
   }
 
-  @Test("pagination needs a current node")
-  func pagination() throws {
-    let spec = try TaskSpec(parsing: Array(#"{"task":"http","args":{"url":"http://a/","next":"link"}}"#.utf8)[...])
-    #expect(spec.traits.constraint.tags.contains(Self.scraping))
+  @Test("a stored task loses the tag of a protocol number, and keeps its store and its `where`")
+  func storedTags() {
+    let kept = [NodeTag.store("s"), NodeTag(name: "zone", value: "a")]
+    var writer = RecordWriter()
+    TaskTraits(NodeConstraint(type: "http", tags: [NodeTag(name: "@messages:18", value: "")] + kept)).write(
+      into: &writer)
+    var reader = RecordReader(writer.bytes[...])
+    #expect(TaskTraits(&reader).constraint.tags == kept)
   }
 
   @Test("a flow that adds tasks can be repeated and hedged, whatever those tasks do")

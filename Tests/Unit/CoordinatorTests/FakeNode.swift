@@ -2,6 +2,7 @@ import Batch
 import HTTP
 import JSON
 import Loop
+import Messages
 import Net
 
 /// A scripted node. It accepts shards over HTTP and responds as the test specifies.
@@ -17,8 +18,8 @@ final class FakeNode: HTTPHandler, @unchecked Sendable {
   private(set) var begun: [Int] = []
   /// If set, the node rejects shards with this status.
   var refusal: Int?
-  /// The `detail` field in the body of a rejection.
-  var refusalDetail = "not now"
+  /// The coordinator process that the node obeys, which it names in a rejection.
+  var holder: ClaimHolder?
   private(set) var refusals = 0
   /// The number of cancellation requests that get a 404 before the node accepts one.
   var unknownCancels = 0
@@ -46,6 +47,7 @@ final class FakeNode: HTTPHandler, @unchecked Sendable {
   var heldRefusals = 0
   /// The number of `GET /shards` requests so far.
   private(set) var heldAsked = 0
+  private var leasePolls: [HTTPExchange] = []
 
   init(
     _ loop: EventLoop, name: String, capacity: Int, types: [String], _ behave: @escaping (FakeShard) -> Void
@@ -76,6 +78,13 @@ final class FakeNode: HTTPHandler, @unchecked Sendable {
         begun += shard.tasks.compactMap { $0["index"]?.int }
         behave(shard)
       }
+    case ("GET", "claims"):
+      var record = ClaimRecord()
+      record.holder = holder
+      exchange.respond(json: record.bytes)
+    case ("POST", "claims"): exchange.respond(status: 204)
+    // No task of this node asks for a lease, so a poll stays open.
+    case ("POST", "leases"): leasePolls.append(exchange)
     case ("PATCH", "shards"):
       onReceipt(exchange.request.query.values("durable"))
       exchange.respond(status: 204)
@@ -99,7 +108,7 @@ final class FakeNode: HTTPHandler, @unchecked Sendable {
       exchange.respond(json: Array("{}".utf8))
     case ("GET", "status"):
       let names = types.map { "\"\($0)\"" }.joined(separator: ",")
-      exchange.respond(json: Array("{\"capacity\":\(capacity),\"running\":0,\"task_types\":[\(names)]}".utf8))
+      exchange.respond(json: Array(#"{"capacity":\#(capacity),"messages":19,"task_types":[\#(names)]}"#.utf8))
     case ("GET", "task-types"):
       let list = types.map { "{\"name\":\"\($0)\",\"summary\":\"does \($0)\"}" }.joined(separator: ",")
       exchange.respond(json: Array("{\"task_types\":[\(list)]}".utf8))
@@ -128,8 +137,12 @@ extension FakeNode {
 
   private func refuse(_ exchange: HTTPExchange, _ status: Int) {
     refusals += 1
-    let body = Array(#"{"detail":"\#(refusalDetail)"}"#.utf8)
-    exchange.respond(status: status, headers: ["Retry-After": "0"], body: body)
+    var headers: HTTPHeaders = ["Retry-After": "0"]
+    if let holder {
+      headers.add(ShardResponseHeader.epoch, String(holder.epoch))
+      headers.add(ShardResponseHeader.term, String(holder.token, radix: 16))
+    }
+    exchange.respond(status: status, headers: headers, body: Array(#"{"detail":"not now"}"#.utf8))
   }
 }
 
@@ -148,7 +161,16 @@ final class FakeShard {
   init(_ exchange: HTTPExchange, id: String, _ body: [UInt8]) {
     self.exchange = exchange
     self.id = id
-    tasks = body.split(separator: 0x0a).compactMap { try? JSONValue.parse($0) }
+    var template = JSONValue.null
+    tasks = body.split(separator: 0x0a).compactMap { line in
+      template = ShardVariant.template(in: line) ?? template
+      guard let variant = ShardVariant(line) else {
+        return (try? JSONValue.parse(line)).flatMap { $0["index"] == nil ? nil : $0 }
+      }
+      return template.setting("args", to: template["args"]?.setting("url", to: variant.url))
+        .setting("id", to: template["id"].map { _ in variant.id ?? variant.url })
+        .setting("index", to: .int(Int(variant.index))).setting("attempt", to: .int(Int(variant.attempt)))
+    }
   }
 
   func write(_ text: String) {

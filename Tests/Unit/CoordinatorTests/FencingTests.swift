@@ -4,6 +4,7 @@ import Glibc
 import HTTP
 import JSON
 import Loop
+import Messages
 import Testing
 
 @testable import Coordinator
@@ -82,11 +83,9 @@ import Testing
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.begin() }
       node.attachRefusal = 409
-      node.refusalDetail = "epoch 5 is older than 9999999999999."
       let path = try await coordinator.submit(Self.mixed(3))
       try await coordinator.until { node.begun.count == 3 }
-      // Only a result proves that the coordinator has received the response, and thus knows that the node accepted its
-      // epoch.
+      node.holder = ClaimHolder(epoch: 9_999_999_999_999, token: 1)
       node.shards[0].complete(node.shards[0].tasks[0])
       try await coordinator.until { coordinator.service.registry.all.contains { $0.journal.resultCount == 1 } }
       #expect(coordinator.service.callbacks.mayCall)

@@ -94,29 +94,16 @@ import Testing
         peer.send("HTTP/1.1 503 Full\r\nRetry-After: 0\r\nContent-Length: 1000\r\n\r\n ")
         loop.schedule(after: .milliseconds(50)) { peer.close() }
       }
-      let report = NodeReport(name: "n1", capacity: 9, taskTypes: ["worker"])
-      coordinator.service.dispatcher.nodeSeen(
-        report, at: Authority(host: "127.0.0.1", port: broken.localAddress.port))
+      // The node is claimed at its real address.
+      let report = try coordinator.node("n1", types: ["worker"]).report
+      try await coordinator.awaitClaims()
+      coordinator.service.dispatcher.nodeSeen(report, at: Authority(host: "127.0.0.1", port: broken.localAddress.port))
       let path = try await coordinator.submit(tasks(3, type: "worker"))
       try await coordinator.until { peers.count > 1 }
       broken.close()
       try coordinator.node("n1", types: ["worker"])
       let done = try await coordinator.done(path)
       #expect(done["ok"]?.int == 3 && done["unknown"]?.int == 0)
-    }
-  }
-
-  @Test("the coordinator raises its epoch when an older-release node that has never accepted it reports a later epoch")
-  func staleEpoch() async throws {
-    try await TestCoordinator.run { coordinator in
-      let node = try coordinator.node("n1")
-      node.refusal = 409
-      node.refusalDetail = "The coordinator was replaced: epoch 5 is older than 9999999999999."
-      let path = try await coordinator.submit(tasks(1))
-      try await coordinator.until { node.epochs.last == 10_000_000_000_000 }
-      node.refusal = nil
-      #expect(try await coordinator.done(path)["ok"]?.int == 1)
-      #expect(node.epochs.last == 10_000_000_000_000, "\(node.epochs)")
     }
   }
 
@@ -189,6 +176,7 @@ import Testing
   func connectionRefused() async throws {
     try await TestCoordinator.run { coordinator in
       let dead = try coordinator.node("n1", types: ["worker"])
+      try await coordinator.awaitClaims()
       dead.close()
       let path = try await coordinator.submit(tasks(3, type: "worker"))
       try coordinator.node("n2", types: ["worker"])

@@ -68,7 +68,7 @@ import Testing
     }
   }
 
-  @Test("shards with a later epoch, from a clock that was ahead, are reattached under a still higher epoch")
+  @Test("a shard with a later epoch on a claimed node is a successor's, and deposes the coordinator")
   func laterEpoch() async throws {
     try await Self.afterRestart { coordinator, path, batch, shard in
       let node = try coordinator.node("n1", held: [(shard, batch, [0, 1, 2])]) { _, exchange in
@@ -77,9 +77,9 @@ import Testing
       let epoch = Int(WallClock.now.milliseconds) + 3_600_000
       let held = #""id":"\#(shard)","batch":"\#(batch)","epoch":\#(epoch),"ended":0,"indexes":[0,1,2],"attached":false"#
       node.held = #"{"shards":[{\#(held)}]}"#
-      let document = try await coordinator.done(path)
-      #expect(document["ok"]?.int == 3 && document["unknown"]?.int == 0 && document["retried"]?.int == 0, "\(document)")
-      #expect(node.begun.isEmpty && node.epochs == [epoch + 1])
+      try await coordinator.until { coordinator.service.fencing.standing.isDeposed }
+      #expect(try await coordinator.get(path).json["unknown"]?.int == 0)
+      #expect(node.begun.isEmpty && node.attaches.isEmpty && node.forgotten.isEmpty)
     }
   }
 }

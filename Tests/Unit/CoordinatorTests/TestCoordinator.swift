@@ -20,6 +20,7 @@ final class TestCoordinator: @unchecked Sendable {
   let client: HTTPClient
   let address: SocketAddress
   private var nodes: [FakeNode] = []
+  private var claimedCount = 0
   /// If set, the error with which the readiness check (`/readyz`) fails.
   var unready: Problem?
   private let opening: JournalOpening
@@ -133,6 +134,12 @@ final class TestCoordinator: @unchecked Sendable {
     return node
   }
 
+  /// Waits until the coordinator has claimed the nodes that were added since the last call.
+  func awaitClaims() async throws {
+    try await until { nodes.dropFirst(claimedCount).allSatisfy { service.fencing.isAdmitted($0.name) } }
+    claimedCount = nodes.count
+  }
+
   // MARK: Requests
 
   struct Response: Sendable {
@@ -187,6 +194,8 @@ final class TestCoordinator: @unchecked Sendable {
 
   /// Submits a batch and returns its URL path.
   func submit(_ tasks: String, query: String = "") async throws -> String {
+    // Otherwise the node that is claimed first would get all tasks.
+    try await awaitClaims()
     let response = try await send("POST", "/batches\(query)", body: "{\"tasks\":\(tasks)}")
     #expect(response.status == 202, "\(response.text)")
     return try #require(response.headers["Location"])

@@ -119,8 +119,8 @@ import Testing
     #expect(throws: ArgumentError.self) { try plan(#""url":"http://h/","# + members) }
   }
 
-  @Test func aTaskNeedsANewNodeWithTheStore() throws {
+  @Test func aTaskNeedsANodeWithTheStore() throws {
     let outline = try #require(FetchOutline(type: "http", args: try JSONValue.parse(#"{"cache":{"store":"s"}}"#)))
-    #expect(outline.version == MessageVersion.cache && outline.stores == ["s"])
+    #expect(outline.stores == ["s"])
   }
 }

@@ -46,25 +46,6 @@ import Testing
     #expect(error?.pointer == pointer)
   }
 
-  @Test(arguments: [
-    ("http", #"{"url":"http://h/"}"#, 1), ("http", #"{"save":{"store":"s"}}"#, 4),
-    ("http", #"{"crawl":{},"save":{"store":"s"},"headers":{"User-Agent":"a"}}"#, 6),
-    ("http", #"{"crawl":["page",1],"headers":{"Cookie":"a"}}"#, 7), ("http", #"{"crawl":{"follow_actions":true}}"#, 7),
-    ("http", #"{"save":{"store":"s"},"extract":{}}"#, 7), ("http", #"{"save":{"store":"s"},"next":"link"}"#, 7),
-    ("http", #"{"crawl":["page",1]}"#, 6), ("http", #"{"crawl":[2,"page",1]}"#, 9),
-    ("http", #"{"crawl":{"include":["a"]}}"#, 9), ("http", #"{"crawl":{"list_links":true}}"#, 9),
-    ("http", #"{"each":"a"}"#, 10), ("http", #"{"crawl":[2,"page",1],"follow":"a"}"#, 10),
-    ("http", #"{"extract":{"a":"a::text"}}"#, 6), ("http", #"{"extract":{"a":"a","b":"a::url(href)"}}"#, 10),
-    ("flow", #"{"steps":[{"extract":{"a":{"css":"a:contains(b)"}}}]}"#, 10),
-    ("http", #"{"markdown":true}"#, 13), ("http", #"{"extract":{"a":"a::html","b":"p::markdown"}}"#, 13),
-    ("flow", #"{"steps":[{"extract":{"a":{"css":"p::markdown"}}}]}"#, 13),
-    ("flow", #"{"steps":[{"get":"http://h/"}]}"#, 1), ("flow", #"{"steps":[],"overrides":{}}"#, 7),
-    ("flow", #"{"steps":[{"get":"http://h/","save":{"store":"s"}}]}"#, 7),
-  ])
-  func argumentsDetermineTheMinimumNodeVersion(type: String, args: String, version: Int) throws {
-    #expect(FetchOutline(type: type, args: try JSONValue.parse(args))?.version == version)
-  }
-
   @Test func onlyACrawlCanWantHTML() throws {
     #expect(try plan(#""crawl":{},"want":["html"]"#).wants.showsBody)
     #expect(throws: (any Error).self) { try plan(#""want":["html"]"#) }

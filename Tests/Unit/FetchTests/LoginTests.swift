@@ -39,14 +39,6 @@ private func request(cookies: String, method: String = "GET") throws -> FetchReq
   func onlyTokensAreMasked(_ name: String, _ value: String, _ isToken: Bool) throws {
     #expect(try request(cookies: "h\tFALSE\t/\tFALSE\t0\t\(name)\t\(value)").login?.tokens.isEmpty == !isToken)
   }
-
-  @Test(arguments: [
-    ("http", #"{"cookies":""}"#), ("flow", #"{"steps":[],"overrides":{"cookies":""}}"#),
-    ("http", #"{"next":{"by":"link","state":{"cookies":true}}}"#),
-  ])
-  func cookiesNeedANewNode(_ type: String, _ arguments: String) throws {
-    #expect(FetchOutline(type: type, args: try JSONValue.parse(arguments))?.version == MessageVersion.cookies)
-  }
 }
 
 @Suite struct LoginTrailTests {

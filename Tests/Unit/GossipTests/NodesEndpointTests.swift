@@ -95,7 +95,7 @@ import Testing
   private final class StatusAPI: HTTPHandler, Sendable {
     func handle(_ exchange: HTTPExchange) {
       guard exchange.request.path == "/status" else { return exchange.respond(.notFound(exchange.request.path)) }
-      exchange.respond(json: Array(#"{"capacity":5,"running":3,"task_types":["echo"]}"#.utf8))
+      exchange.respond(json: Array(#"{"capacity":5,"running":3,"messages":19,"task_types":["echo"]}"#.utf8))
     }
   }
 
@@ -134,7 +134,7 @@ import Testing
     let second = try await Party.start("b", join: [first.gossip])
     try await first.sees("a", "b")
     let responses = Responses()
-    let own = Array(#"{"capacity":7,"running":1}"#.utf8)
+    let own = Array(#"{"capacity":7,"running":1,"messages":19}"#.utf8)
     let server = try await first.loop.spawn { [membership = first.membership, loop = first.loop] in
       let board = LoadPoller(membership: membership, mode: .onDemand, fetchStatus: responses.ask(on: loop))
       let api = API(NodesEndpoint(membership: membership, poller: board) { own })

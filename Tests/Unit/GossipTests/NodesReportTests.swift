@@ -11,20 +11,15 @@ import Testing
 @Suite("The /nodes report") struct NodesReportTests {
   private static func member(
     _ name: String, _ state: MemberState, role: MemberRole? = .node, tags: [String: String] = [:],
-    suspectedBy: [String] = [], roundTrip: Duration? = nil
+    suspectedBy: [String] = [], roundTrip: Duration? = nil, isSelf: Bool = false
   ) -> ClusterMember {
     let meta =
       role == nil
       ? .foreign : MemberMeta(role: role, http: Authority(host: "10.0.0.7", port: 55568), version: "0.1.0", tags: tags)
     return ClusterMember(
       name: name, gossip: SocketAddress(ip: "10.0.0.7", port: 7946)!, state: state, incarnation: 4,
-      since: Timestamp(milliseconds: 1_767_225_600_000), meta: meta, suspectedBy: suspectedBy, roundTrip: roundTrip)
-  }
-
-  private static func current(_ load: MemberLoad) -> MemberLoad {
-    var load = load
-    load.version = MessageVersion.current
-    return load
+      since: Timestamp(milliseconds: 1_767_225_600_000), meta: meta, suspectedBy: suspectedBy, roundTrip: roundTrip,
+      isSelf: isSelf)
   }
 
   private let report = NodesReport(
@@ -35,11 +30,10 @@ import Testing
       member("n4", .left), member("plain", .alive, role: nil),
     ],
     loads: [
-      "n1": current(
-        MemberLoad(
-          capacity: 4096, running: 120, done: 51233, failed: 12, ratePerSecond: 3110.5, loopLagMilliseconds: 0.2,
-          taskTypes: ["echo", "flow"])),
-      "n2": current(MemberLoad(capacity: 100, running: 7, isSlow: true, isDraining: true)),
+      "n1": MemberLoad(
+        capacity: 4096, running: 120, done: 51233, failed: 12, ratePerSecond: 3110.5, loopLagMilliseconds: 0.2,
+        taskTypes: ["echo", "flow"]),
+      "n2": MemberLoad(capacity: 100, running: 7, isSlow: true, isDraining: true),
       "n3": MemberLoad(capacity: 9999, running: 9999),
     ])
 
@@ -71,28 +65,20 @@ import Testing
     #expect(try shown("d")["slow"] == nil && shown("d")["state"]?.string == "dead")
   }
 
-  @Test("a live node of an older release is shown with the features that it lacks", arguments: [1, 2, 6, 7])
-  func outdated(version: Int) throws {
-    var load = MemberLoad(capacity: 1, running: 0)
-    load.version = version
+  @Test("a live node with another protocol number is an error, and adds no capacity", arguments: [nil, 18, 20])
+  func incompatible(number: Int?) throws {
+    let same = MemberLoad(capacity: 1, running: 0)
+    var other = MemberLoad(capacity: 10, running: 0)
+    other.version = number
+    let coordinator = Self.member("c", .alive, role: .coordinator, isSelf: true)
     let report = NodesReport(
-      members: [Self.member("old", .alive), Self.member("new", .alive), Self.member("gone", .dead)],
-      loads: ["old": load, "new": Self.current(load), "gone": load])
-    #expect(report.outdated.map(\.name) == ["old"])
-    let node = try JSONValue.parse(report.json(of: "old") ?? [])
-    let missing = try #require(node["missing_features"]?.text)
-    #expect(missing.contains("--login") && missing.contains("uploads") == (version < 7))
-    #expect(missing.contains("adaptive limits") == (version < 3))
-  }
-
-  @Test("shard templates are not listed among a node's missing features")
-  func withoutTemplates() throws {
-    var load = MemberLoad(capacity: 1, running: 0)
-    load.version = MessageVersion.templates - 1
-    let report = NodesReport(members: [Self.member("old", .alive)], loads: ["old": load])
-    #expect(
-      try JSONValue.parse(report.json(of: "old") ?? [])["missing_features"]?.text
-        == #"["::json()","--cache","--check-links","crawl FILE or --max-pages-per-site"]"#)
+      members: [coordinator, Self.member("other", .alive), Self.member("same", .alive), Self.member("gone", .left)],
+      loads: ["other": other, "same": same, "gone": other])
+    #expect(report.members.map { report.problem(of: $0)?.severity } == [nil, .error, nil, nil])
+    let text = try #require(report.problem(of: report.members[1])?.text)
+    #expect(text.contains("Ignareo 0.1.0") && text.contains("Ignareo \(Release.version) (protocol 19). Upgrade"))
+    #expect(try JSONValue.parse(report.json(of: "other") ?? [])["messages"]?.int == number)
+    #expect(report.totals.capacity == 1)
   }
 
   @Test("a node's JSON has all the documented fields")
@@ -158,7 +144,7 @@ import Testing
 
   private static func report(_ resources: [String: MemberResources]) -> NodesReport {
     let loads = resources.mapValues {
-      var load = current(MemberLoad(capacity: 1, running: 0))
+      var load = MemberLoad(capacity: 1, running: 0)
       load.resources = $0
       return load
     }
@@ -226,7 +212,7 @@ import Testing
       isSlow: true, isDraining: true, taskTypes: ["echo"])
     let text =
       #"{"name":"n","capacity":10,"running":1,"queued":2,"done":3,"failed":4,"rate_per_s":5.5,"loop_lag_ms":0.25,"#
-      + #""slow":true,"draining":true,"task_types":["echo"],"loops":[{"lag_ms":0.25}]}"#
+      + #""slow":true,"draining":true,"messages":19,"task_types":["echo"],"loops":[{"lag_ms":0.25}]}"#
     #expect(MemberLoad(status: Array(text.utf8)) == full)
     let huge = #"{"capacity":9223372036854775807,"running":9223372036854775807,"queued":9223372036854775807}"#
     let bounded = try #require(MemberLoad(status: Array(huge.utf8)))

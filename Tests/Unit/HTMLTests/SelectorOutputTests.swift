@@ -92,11 +92,4 @@ private func select(_ selector: String, _ page: String) throws -> [String] {
     let links = try Selector(selector).links(in: HTMLDocument(Array(page.utf8)), work: &work)
     #expect(links?.map { ($0.isNofollow ? "!" : "") + $0.href }.joined(separator: " ") == expected)
   }
-
-  @Test func syntaxLevelIsExtendedOnlyIfExtendedFeaturesAreUsed() throws {
-    for text in ["a::url(href)", "p::HTML", "p::own-text", ":not(:contains(x))"] {
-      #expect(SelectorSyntax(of: text) == .extended)
-    }
-    #expect(SelectorSyntax(of: #"a[title=":contains(x)"]::attr(html), .md\:html::text"#) == .basic)
-  }
 }

@@ -9,7 +9,7 @@ import Testing
 struct AdditionTests {
   private struct Decoded: Sendable { let number: Int }
 
-  private static let query = "&batch=b&coordinator=c&epoch=1&\(MessageVersion.name)=\(MessageVersion.scraping)"
+  private static let query = "&batch=b&coordinator=c&epoch=1&term=1"
 
   private static let types: TaskTypes = {
     var types = TaskTypes.builtIn
@@ -54,12 +54,12 @@ struct AdditionTests {
     }
   }
 
-  @Test("a task whose coordinator would drop its children fails")
-  func olderCoordinator() async throws {
+  @Test("a task that has no batch for its children fails")
+  func withoutBatch() async throws {
     try await withNode(types: Self.types) { node async throws in
       let flow = #"{"index":1,"task":"flow","args":{"steps":[{"sleep_s":600},{"again":{}}]}}"#
       let lines = [#"{"index":0,"task":"parent","args":["a"]}"#, flow]
-      let shard = try await ended(node, lines, query: "&batch=b&coordinator=c&epoch=1")
+      let shard = try await ended(node, lines, query: "&coordinator=c&epoch=1&term=1")
       for index in 0...1 {
         #expect(shard[index]?.at(pointer: "/error/message")?.string?.contains("needs a batch") == true)
         #expect(shard[index]?.at(pointer: "/error/effect")?.bool == (index == 0))

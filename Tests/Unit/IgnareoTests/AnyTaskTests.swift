@@ -296,7 +296,7 @@ struct AnyTaskTests {
         let gate = SharedGate(on: runner.loop)
         let task = try CheckedTask(
           JSONValue.parse(#"{"task":"echo","key":"@host","limit":{"concurrency":1}}"#), types: .builtIn)
-        let policy = ShardPolicy(gate: gate, enforcesLimits: true)
+        let policy = ShardPolicy(gate: gate)
         let pass = TaskPass(task, policy, group: 0, index: 0, order: 0, on: runner.loop)
         pass.leave()
         return try await Session(.init(runner: runner, attempt: 1, pass: pass), Session.Options()).get(url).status

@@ -24,7 +24,7 @@ struct AttemptStartTests {
       node,
       (0..<count).map {
         #"{"index":\#($0),"key":"k","task":"http","args":{"url":"\#(site.url("/\($0)"))","method":"POST"}}"#
-      }, query: "&batch=b&coordinator=c&epoch=1\(query)")
+      }, query: "&batch=b&coordinator=c&epoch=1&term=1\(query)")
   }
 
   /// Sends a shard that occupies all of a node's connections to a server that withholds its responses. The shard has
@@ -142,21 +142,20 @@ struct AttemptStartTests {
       let held = HeldExchanges()
       let site = try Website(node.loop) { _, exchange in held.exchanges.append(exchange) }
       defer { site.close() }
-      let silent = shard(of: 1, node, site)
+      let first = shard(of: 1, node, site)
       let count = Self.connections + 2
       let tasks = (0..<count).map { index in
         let url = site.url("/\(index)")
         return #"{"index":\#(index),"attempt":1,"task":"http","args":{"url":"\#(url)"}}"#
       }
-      let shard = Shard(node, tasks, query: "&batch=b&coordinator=c&epoch=1&messages=2")
+      let shard = Shard(node, tasks, query: "&batch=b&coordinator=c&epoch=1&term=1")
       func reportedIndexes() -> [Int]? { shard.lines.last { $0["held"] != nil }?["held"]?.elements?.compactMap(\.int) }
       try await eventually(node.loop, "three wait, and it is told") { reportedIndexes()?.count == 3 }
       for exchange in held.exchanges { exchange.respond(status: 200) }
       held.exchanges = []
       try await eventually(node.loop, "none waits") { reportedIndexes() == [] }
       for exchange in held.exchanges { exchange.respond(status: 200) }
-      try await eventually(node.loop, "all have ended") { shard.isComplete && silent.isComplete }
-      #expect(silent.lines.allSatisfy { $0["held"] == nil })
+      try await eventually(node.loop, "all have ended") { shard.isComplete && first.isComplete }
     }
   }
 }

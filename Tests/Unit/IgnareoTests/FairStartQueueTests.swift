@@ -100,7 +100,7 @@ struct FairStartQueueTests {
       try await eventually(node.loop, "all places are taken") { node.pool.registry.running == 4 }
       let first = Shard(node, tasks("first", 0..<3))
       try await eventually(node.loop, "the first one's are there") { node.pool.registry.queued == 3 }
-      let second = Shard(node, tasks("second", 0..<1), query: "&batch=b&coordinator=other&epoch=1")
+      let second = Shard(node, tasks("second", 0..<1), query: "&batch=b&coordinator=other&epoch=1&term=1")
       try await eventually(node.loop, "all have ended") {
         [blocker, first, second].allSatisfy { $0.end != nil }
       }

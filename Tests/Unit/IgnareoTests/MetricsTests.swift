@@ -200,7 +200,7 @@ struct MetricsTests {
     try await withNode { node async throws in
       let head = try await node.client.fetch(HTTPClientRequest(node.url + "/metrics", method: "HEAD"))
       #expect(head.status == 200 && head.body.isEmpty && Int(head.headers["content-length"] ?? "") ?? 0 > 1_000)
-      let shard = "/shards?id=0197a000-0000-7000-8000-000000000000"
+      let shard = "/shards?messages=19&id=0197a000-0000-7000-8000-000000000000"
       var request = HTTPClientRequest(
         node.url + shard, method: "POST", headers: ["Content-Type": "application/x-ndjson"])
       request.body = .bytes(Array(#"{"index":0,"task":"nope"}"#.utf8))

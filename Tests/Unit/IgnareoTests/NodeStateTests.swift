@@ -86,7 +86,7 @@ struct NodeStateTests {
       #expect(ready.headers["retry-after"] != nil)
       #expect(try await node.ask("/healthz").status == 200)
       #expect(try await node.ask("POST", "/tasks", #"{"task":"echo"}"#).status == 503)
-      let shard = "/shards?id=0197a000-0000-7000-8000-000000000000"
+      let shard = "/shards?messages=19&id=0197a000-0000-7000-8000-000000000000"
       #expect(try await node.ask("POST", shard, "", type: "application/x-ndjson").status == 503)
       #expect(try await node.ask("/status").json["draining"]?.bool == true)
       await drained.value

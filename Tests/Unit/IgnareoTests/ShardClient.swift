@@ -24,9 +24,9 @@ final class Shard: @unchecked Sendable {
   private(set) var transfer: HTTPTransfer!
 
   /// Sends a new shard to the node.
-  convenience init(_ node: NodeBench, _ tasks: [String], query: String = "&batch=b&coordinator=c&epoch=1") {
+  convenience init(_ node: NodeBench, _ tasks: [String], query: String = "&batch=b&coordinator=c&epoch=1&term=1") {
     let id = WallClock.newIdentifier().text
-    var request = HTTPClientRequest(node.url + "/shards?id=\(id)\(query)", method: "POST")
+    var request = HTTPClientRequest(node.url + "/shards?messages=19&id=\(id)\(query)", method: "POST")
     request.headers.add("Content-Type", "application/x-ndjson")
     request.body = .bytes(Array(tasks.joined(separator: "\n").utf8))
     self.init(node, id, request)
@@ -34,7 +34,7 @@ final class Shard: @unchecked Sendable {
 
   /// Reattaches to a shard that the node already has, skipping the first `after` lines.
   convenience init(again id: String, _ node: NodeBench, after: Int, epoch: Int = 1) {
-    let query = "after=\(after)&coordinator=c&epoch=\(epoch)"
+    let query = "after=\(after)&coordinator=c&epoch=\(epoch)&term=\(epoch)"
     self.init(node, id, HTTPClientRequest(node.url + "/shards/\(id)?\(query)"))
   }
 

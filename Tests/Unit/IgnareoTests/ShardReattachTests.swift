@@ -107,14 +107,14 @@ struct ShardReattachTests {
   @Test("a coordinator with a stale epoch cannot reattach, and reattaching with a newer epoch fences the older one")
   func epochs() async throws {
     try await withNode(types: gate.types) { [gate] node async throws in
-      let shard = Shard(node, gated(0..<1), query: "&coordinator=c&epoch=5")
+      let shard = Shard(node, gated(0..<1), query: "&coordinator=c&epoch=5&term=5")
       try await eventually(node.loop, "it runs") { shard.status == 200 }
       let path = "/shards/\(shard.id)?coordinator=c"
-      #expect(try await node.ask("GET", path + "&epoch=4").status == 409)
+      #expect(try await node.ask("GET", path + "&epoch=4&term=4").status == 409)
       let newer = Shard(again: shard.id, node, after: 0, epoch: 6)
       try await eventually(node.loop, "it is taken up") { newer.status == 200 }
-      #expect(try await node.ask("GET", path + "&epoch=5").status == 409)
-      let old = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=c&epoch=5")
+      #expect(try await node.ask("GET", path + "&epoch=5&term=5").status == 409)
+      let old = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=c&epoch=5&term=5")
       try await eventually(node.loop, "it is refused") { old.end != nil }
       #expect(old.status == 409)
       #expect(newer.end == nil)
@@ -130,16 +130,16 @@ struct ShardReattachTests {
       try await eventually(node.loop, "a result") { shard[0] != nil }
       let path = "/shards/\(shard.id)"
       for query in ["after=2", "after=-1", "after=x", "after=1.5", "after=99999999999999999999", "after="] {
-        #expect(try await node.ask("GET", "\(path)?coordinator=c&epoch=1&\(query)").status == 400, "\(query)")
+        #expect(try await node.ask("GET", "\(path)?coordinator=c&epoch=1&term=1&\(query)").status == 400, "\(query)")
       }
       #expect(try await node.ask("GET", "\(path)?coordinator=c&epoch=x").status == 400)
       #expect(try await node.ask("GET", "\(path)?coordinator=d").status == 404)
       #expect(try await node.ask("GET", path).status == 404)
       for id in ["x", "0197a000-0000-7000-8000-000000000000"] {
-        #expect(try await node.ask("GET", "/shards/\(id)?coordinator=c&epoch=1").status == 404)
+        #expect(try await node.ask("GET", "/shards/\(id)?coordinator=c&epoch=1&term=1").status == 404)
       }
       #expect(try await node.ask("DELETE", "\(path)?keep=x").status == 400)
-      let next = "/shards?id=\(WallClock.newIdentifier().text)&coordinator=c&epoch=1&done="
+      let next = "/shards?messages=19&id=\(WallClock.newIdentifier().text)&coordinator=c&epoch=1&term=1&done="
       for done in ["x", "\(shard.id),x"] {
         #expect(try await node.ask("POST", next + done, "", type: "application/x-ndjson").status == 400)
       }
@@ -153,10 +153,10 @@ struct ShardReattachTests {
   func neverCame() async throws {
     try await withNode { node async throws in
       let id = WallClock.newIdentifier().text
-      let unknown = try await node.ask("GET", "/shards/\(id)?coordinator=c&epoch=1")
+      let unknown = try await node.ask("GET", "/shards/\(id)?coordinator=c&epoch=1&term=1")
       let knows = try #require(unknown.headers["Ignareo-Knows-Ms"].flatMap { Int($0) })
       #expect(unknown.status == 404 && knows >= 0)
-      let late = "/shards?id=\(id)&coordinator=c&epoch=1"
+      let late = "/shards?messages=19&id=\(id)&coordinator=c&epoch=1&term=1"
       let task = #"{"index":0,"task":"echo"}"#
       #expect(try await node.ask("POST", late, task, type: "application/x-ndjson").status == 409)
       #expect(node.pool.meter.done == 0)
@@ -191,7 +191,7 @@ struct ShardReattachTests {
   func proof() async throws {
     try await withNode { node async throws in
       func proof(_ id: String) async throws -> String? {
-        let response = try await node.ask("GET", "/shards/\(id)?coordinator=c&epoch=2")
+        let response = try await node.ask("GET", "/shards/\(id)?coordinator=c&epoch=2&term=2")
         #expect(response.status == 404)
         return response.headers["Ignareo-Never-Taken"]
       }
@@ -203,7 +203,7 @@ struct ShardReattachTests {
       #expect(try await proof(missing) != nil)
       // The old coordinator must learn that it is deposed, or it would send the tasks to another node.
       let late = try await node.ask(
-        "POST", "/shards?id=\(missing)&coordinator=c&epoch=1", #"{"index":0,"task":"echo"}"#,
+        "POST", "/shards?messages=19&id=\(missing)&coordinator=c&epoch=1&term=1", #"{"index":0,"task":"echo"}"#,
         type: "application/x-ndjson")
       #expect(late.status == 409 && late.headers["Ignareo-Epoch"] == "2")
     }
@@ -212,10 +212,11 @@ struct ShardReattachTests {
   @Test("a shard that names a history ID is accepted only by the node process with that ID")
   func otherProcess() async throws {
     try await withNode { node async throws in
-      let missing = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1")
+      let missing = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1&term=1")
       let own = try #require(missing.headers["Ignareo-Never-Taken"])
       for (history, status) in [(own == "1" ? "2" : "1", 409), (own, 200)] {
-        let shard = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=c&epoch=1&history=\(history)")
+        let shard = Shard(
+          node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=c&epoch=1&term=1&history=\(history)")
         try await eventually(node.loop, "the end") { shard.end != nil }
         #expect(shard.status == status)
       }
@@ -224,7 +225,7 @@ struct ShardReattachTests {
 
   /// Returns the `Ignareo-Knows-Ms` header: how many milliseconds back the node remembers every shard that it accepted.
   private func known(_ node: NodeBench) async throws -> Int {
-    let response = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1")
+    let response = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1&term=1")
     return try #require(response.headers["Ignareo-Knows-Ms"].flatMap { Int($0) })
   }
 }

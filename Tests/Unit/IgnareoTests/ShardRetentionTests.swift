@@ -44,11 +44,11 @@ struct ShardRetentionTests {
       #expect(try await heldIDs(node).count == 3)
       let unknownID = "0197a000-0000-7000-8000-000000000000"
       let done = "&done=\(shards[0].id),\(unknownID)&done=\(shards[1].id)"
-      let next = Shard(node, [], query: "&coordinator=c&epoch=1" + done)
+      let next = Shard(node, [], query: "&coordinator=c&epoch=1&term=1" + done)
       try await eventually(node.loop, "the end") { next.end != nil }
       #expect(next.status == 200)
       #expect(try await heldIDs(node) == [shards[2].id])
-      let last = "/shards?id=\(unknownID)&coordinator=c&epoch=0&done=\(shards[2].id)"
+      let last = "/shards?messages=19&id=\(unknownID)&coordinator=c&epoch=0&term=0&done=\(shards[2].id)"
       #expect(try await node.ask("POST", last, "", type: "application/x-ndjson").status == 409)
       #expect(try await heldIDs(node) == [shards[2].id])
       #expect(try await node.ask("DELETE", "/shards/\(shards[2].id)").json["cancelled"]?.int == 0)
@@ -64,7 +64,7 @@ struct ShardRetentionTests {
     try await withNode(types: gate.types) { node async throws in
       let shard = Shard(node, [#"{"index":0,"task":"gated"}"#])
       try await eventually(node.loop, "it runs") { shard.status == 200 }
-      let next = Shard(node, [], query: "&coordinator=c&epoch=1&done=\(shard.id)")
+      let next = Shard(node, [], query: "&coordinator=c&epoch=1&term=1&done=\(shard.id)")
       try await eventually(node.loop, "the end") { next.end != nil }
       #expect(try await heldIDs(node) == [shard.id])
       gate.open()
@@ -81,11 +81,13 @@ struct ShardRetentionTests {
     try await withNode(types: Self.largeTypes) { node async throws in
       let shard = try await ended(node, [#"{"index":9,"task":"missing"}"#] + large(4))
       let before = try #require(try await node.metrics()["ignareo_shards_held_bytes"])
-      for (query, status) in [("d&epoch=1", 204), ("c&epoch=0", 409), ("c&epoch=1&durable=\(shard.id).-1", 400)] {
+      for (query, status) in [
+        ("d&epoch=1&term=1", 204), ("c&epoch=0&term=0", 409), ("c&epoch=1&term=1&durable=\(shard.id).-1", 400),
+      ] {
         #expect(try await node.ask("PATCH", "/shards?durable=\(shard.id).4&coordinator=\(query)").status == status)
       }
       #expect(try await node.metrics()["ignareo_shards_held_bytes"] == before)
-      #expect(try await node.ask("PATCH", "/shards?durable=\(shard.id).4&coordinator=c&epoch=1").status == 204)
+      #expect(try await node.ask("PATCH", "/shards?durable=\(shard.id).4&coordinator=c&epoch=1&term=1").status == 204)
       #expect(try await node.metrics()["ignareo_shards_held_bytes"] ?? before < before / 3)
       // A restarted coordinator gets the unacknowledged lines, and does not wait for the task that was handed back.
       let kept = try await node.ask("GET", "/shards").json["shards"]?.elements?.first
@@ -117,7 +119,7 @@ struct ShardRetentionTests {
   func twice() async throws {
     try await withNode { node async throws in
       let shard = try await ended(node)
-      let path = "/shards?id=\(shard.id)&coordinator=c&epoch=1"
+      let path = "/shards?messages=19&id=\(shard.id)&coordinator=c&epoch=1&term=1"
       #expect(try await node.ask("POST", path, "", type: "application/x-ndjson").status == 409)
     }
   }
@@ -127,7 +129,7 @@ struct ShardRetentionTests {
     try await withNode(shards: ShardRegistry.Bounds(retention: .milliseconds(20))) { node async throws in
       let shard = try await ended(node)
       while try await heldIDs(node).contains(shard.id) { try await node.loop.sleep(for: .milliseconds(2)) }
-      #expect(try await node.ask("GET", "/shards/\(shard.id)?coordinator=c&epoch=1").status == 404)
+      #expect(try await node.ask("GET", "/shards/\(shard.id)?coordinator=c&epoch=1&term=1").status == 404)
     }
   }
 

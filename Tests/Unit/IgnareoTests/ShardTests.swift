@@ -20,7 +20,7 @@ struct ShardTests {
       }
       defer { site.close() }
       let tasks = (0..<2).map { #"{"index":\#($0),"attempt":1,"task":"http","args":{"url":"\#(site.url())"}}"# }
-      let shard = Shard(node, tasks, query: "&batch=b&coordinator=c&epoch=1&traceparent=\(parent)")
+      let shard = Shard(node, tasks, query: "&batch=b&coordinator=c&epoch=1&term=1&traceparent=\(parent)")
       try await eventually(node.loop, "the end") { shard.end != nil }
     }
     let traceparents = receivedTraceparents.withLock { $0 }
@@ -74,8 +74,8 @@ struct ShardTests {
   func load() async throws {
     try await withNode { node async throws in
       let shard = Shard(node, [#"{"index":0,"attempt":1,"task":"sleep","args":{"seconds":60}}"#])
-      try await eventually(node.loop, "a line of load") { !shard.lines.isEmpty }
-      let load = try #require(shard.lines[0]["load"])
+      try await eventually(node.loop, "a line of load") { shard.lines.contains { $0["load"] != nil } }
+      let load = try #require(shard.lines.compactMap { $0["load"] }.first)
       #expect(load["capacity"]?.int == 100)
       #expect(load["running"]?.int == 1)
       for name in ["queued", "done", "failed", "rate_per_s", "loop_lag_ms", "slow", "draining"] {
@@ -147,24 +147,38 @@ struct ShardTests {
       #expect(node.pool.registry.running + node.pool.registry.queued == 0)
       let running = Shard(node, ["{\"index\":1\(task)"])
       try await eventually(node.loop, "it runs") { running.status == 200 }
-      let again = try await node.ask("POST", "/shards?id=\(running.id)", "{}", type: "application/x-ndjson")
+      let again = try await node.ask("POST", "/shards?messages=19&id=\(running.id)", "{}", type: "application/x-ndjson")
       #expect(again.status == 409)
-      for query in ["", "?id=7", "?id=\(running.id)&epoch=x"] {
-        #expect(try await node.ask("POST", "/shards\(query)", "{}", type: "application/x-ndjson").status == 400)
+      for query in ["", "&id=7", "&id=\(running.id)&epoch=x"] {
+        let response = try await node.ask("POST", "/shards?messages=19\(query)", "{}", type: "application/x-ndjson")
+        #expect(response.status == 400)
       }
       let id = WallClock.newIdentifier().text
-      #expect(try await node.ask("POST", "/shards?id=\(id)", "{}").status == 415)
+      #expect(try await node.ask("POST", "/shards?messages=19&id=\(id)", "{}").status == 415)
       running.transfer.cancel()
+    }
+  }
+
+  @Test(
+    "a shard with another protocol number, or with none, gets 503 with the fix",
+    arguments: ["", "&messages=18", "&messages=20&unknown=1", "&messages=x"])
+  func otherProtocol(query: String) async throws {
+    try await withNode { node async throws in
+      let path = "/shards?id=\(WallClock.newIdentifier().text)&coordinator=c&epoch=1&term=1\(query)"
+      let response = try await node.ask("POST", path, #"{"index":0,"task":"echo"}"#, type: "application/x-ndjson")
+      #expect(response.status == 503 && response.headers["Retry-After"] != nil)
+      #expect(response.json["detail"]?.string?.contains("(protocol 19). Upgrade the older one") == true)
+      #expect(try await node.ask("GET", "/shards").json["shards"]?.elements?.isEmpty == true)
     }
   }
 
   @Test("a shard from a coordinator with a stale epoch is rejected")
   func epoch() async throws {
     try await withNode { node async throws in
-      let new = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=c&epoch=2")
+      let new = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=c&epoch=2&term=2")
       try await eventually(node.loop, "it ends") { new.isComplete }
-      let old = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=c&epoch=1")
-      let other = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=d&epoch=1")
+      let old = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=c&epoch=1&term=1")
+      let other = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=d&epoch=1&term=1")
       try await eventually(node.loop, "both are answered") { old.end != nil && other.end != nil }
       #expect(old.status == 409)
       #expect(other.status == 200)
@@ -179,7 +193,7 @@ struct ShardTests {
     try await withNode(capacity: 12, types: types) { node async throws in
       let lines = (0..<24).map { #"{"index":\#($0),"attempt":1,"task":"large"}"# }
       var request = HTTPClientRequest(
-        node.url + "/shards?id=\(WallClock.newIdentifier().text)", method: "POST",
+        node.url + "/shards?messages=19&id=\(WallClock.newIdentifier().text)", method: "POST",
         headers: ["Content-Type": "application/x-ndjson"])
       request.body = .bytes(Array(lines.joined(separator: "\n").utf8))
       nonisolated(unsafe) var received = 0
@@ -243,7 +257,7 @@ struct ShardTests {
     try await withNode(capacity: 12, types: types) { node async throws in
       let lines = (0..<12).map { #"{"index":\#($0),"attempt":1,"task":"large"}"# }
       var request = HTTPClientRequest(
-        node.url + "/shards?id=\(WallClock.newIdentifier().text)", method: "POST",
+        node.url + "/shards?messages=19&id=\(WallClock.newIdentifier().text)", method: "POST",
         headers: ["Content-Type": "application/x-ndjson"])
       request.body = .bytes(Array(lines.joined(separator: "\n").utf8))
       nonisolated(unsafe) var received: [UInt8] = []

@@ -8,7 +8,7 @@ import Testing
 @testable import Ignareo
 
 @Suite(.timeLimit(.minutes(1))) struct StartReportTests {
-  private let query = "&batch=b&coordinator=c&epoch=1&messages=3"
+  private let query = "&batch=b&coordinator=c&epoch=1&term=1"
 
   private func task(_ index: Int, _ fields: String = "") -> String {
     #"{"index":\#(index),"task":"sleep","args":{"seconds":50}\#(fields)}"#
@@ -24,7 +24,7 @@ import Testing
 
   private func poll(_ message: LeaseMessage, _ node: NodeBench) async throws -> LeaseMessage {
     let request = HTTPClientRequest(
-      node.url + "/leases?coordinator=c&epoch=1", method: "POST", headers: ["Content-Type": "application/json"],
+      node.url + "/leases?coordinator=c&epoch=1&term=1", method: "POST", headers: ["Content-Type": "application/json"],
       body: .bytes(message.bytes))
     return try #require(LeaseMessage(try await node.client.fetch(request).body))
   }
@@ -58,14 +58,6 @@ import Testing
       let older = #"{"override":"b","revision":1,"limits":{"k":null}}"#
       let shard = Shard(node, [older, task(0, #","key":"k""#)], query: query)
       try await wait(for: [HeldTask(index: 0, reason: .limit)], in: shard, node)
-    }
-  }
-
-  @Test func olderCoordinatorNeedsNoLease() async throws {
-    try await withNode { node in
-      let limit = #","repeatable":false,"key":"k","limit":{"concurrency":1}"#
-      let shard = Shard(node, [task(0, limit), task(1, limit)], query: "&coordinator=c&epoch=1&messages=2")
-      try await wait(for: [], in: shard, node)
     }
   }
 }

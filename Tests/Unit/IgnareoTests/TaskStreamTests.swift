@@ -238,7 +238,7 @@ struct ReservationTests {
   func shards() async throws {
     try await withNode(capacity: 2) { node async throws in
       func shard(_ number: Int) -> OpenStream {
-        OpenStream(node, "/shards?id=0197a000-0000-7000-8000-00000000000\(number)")
+        OpenStream(node, "/shards?messages=19&id=0197a000-0000-7000-8000-00000000000\(number)")
       }
       let first = shard(1)
       first.say(Self.line(0), Self.line(1), Self.line(2))

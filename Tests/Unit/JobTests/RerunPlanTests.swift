@@ -27,7 +27,7 @@ import Testing
       }
       _ = try RerunPlan(ledger, input, RerunPlan.Findings(), now: now).apply(to: &ledger)
       guard ledger.rows.contains(where: { $0.isDue(first: job.first) }) else { return "" }
-      _ = try RoundBuilder(input: input, now: now).open(in: &ledger, key: "k", results: LineFile(), canAmend: true)
+      _ = try RoundBuilder(input: input, now: now).open(in: &ledger, key: "k", results: LineFile())
       let sent = ledger.roundRowNumbers
       for number in sent { ledger.rows[number].record(.object { $0.member("status", status) }, at: 0) }
       ledger.closeRound()

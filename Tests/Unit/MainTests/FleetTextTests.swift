@@ -11,7 +11,7 @@ import Testing
       range.map { #"{"name":"n\#($0)","role":"node",\#(members($0))}"# }
     }
     let all =
-      nodes(0..<33) { _ in #""state":"alive","missing_features":["--each","--login"]"# }
+      nodes(0..<33) { _ in #""state":"alive","problem":"it has another protocol""# }
       + nodes(33..<40) { _ in #""state":"alive","problem":"its port is closed""# }
       + nodes(40..<60) {
         #""state":"dead","suspected_by":["host-10-0-0-1","host-10-0-0-2"],"since":"2026-01-01T00:\#(99 - $0):00Z""#
@@ -20,17 +20,13 @@ import Testing
       #"{"cluster":{"alive":40,"dead":20,"capacity":4000,"running":7},"nodes":[\#(all.joined(separator: ","))]}"#)
   }
 
-  @Test("nodes with the same problem or release share a line")
+  @Test("nodes with the same problem share a line")
   func groups() {
     #expect(
       NodesCommand.problems(response) == [
+        "ignareo nodes: n0, n1, n2 and 30 more: it has another protocol",
         "ignareo nodes: n33, n34, n35 and 4 more: its port is closed",
-        "ignareo nodes: n0, n1, n2 and 30 more: outdated; upgrade to run tasks that need --each; --login",
       ])
-    #expect(NodesCommand.table(response).split(separator: "\n").count { $0.contains("alive, outdated") } == 33)
-    let advice = ClusterHealth.releases(response)
-    #expect(advice.map(\.text) == ["n0, n1, n2 and 30 more are outdated"])
-    #expect(advice.allSatisfy { $0.isOK && $0.remedy?.hasSuffix("--each; --login") == true })
   }
 
   @Test("a terminal shows how many members suspect a node, and a pipe gets their names")

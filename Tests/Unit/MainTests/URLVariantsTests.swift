@@ -70,10 +70,11 @@ import Testing
     }
   }
 
-  private func shard(_ tasks: [ArraySlice<UInt8>], version: Int = MessageVersion.current) -> [ArraySlice<UInt8>] {
-    var writer = ShardTaskWriter(version: version)
+  private func shard(_ tasks: [ArraySlice<UInt8>], abbreviates: Bool = true) -> [ArraySlice<UInt8>] {
+    var writer = ShardTaskWriter()
     var bytes = [UInt8]()
     for (index, task) in tasks.enumerated() {
+      if !abbreviates { writer = ShardTaskWriter() }
       writer.write(index: UInt32(index), attempt: UInt16(index % 3 + 1), task: task, into: &bytes)
     }
     return bytes.split(separator: 0x0a)
@@ -95,7 +96,7 @@ import Testing
       }
     }
     for tasks in inputs(template) + [inputs(template)[0] + inputs(Self.reusable[1])[4] + inputs(template)[3]] {
-      let (short, whole) = try (read(shard(tasks)), read(shard(tasks, version: MessageVersion.templates - 1)))
+      let (short, whole) = try (read(shard(tasks)), read(shard(tasks, abbreviates: false)))
       #expect(short.count == tasks.count && short.map(facts) == whole.map(facts))
       // The memory budget counts a variant like the full task, plus at most one more URL and ID.
       for case (.success(let short), .success(let whole)) in zip(short.map(\.draft), whole.map(\.draft)) {
@@ -104,13 +105,13 @@ import Testing
     }
   }
 
-  @Test("a shard contains its template only once, and an older node gets full tasks")
+  @Test("a shard contains its template only once")
   func template() {
     let tasks = (0..<4).map { line(Self.reusable[0], "http://a/\($0)", id: $0 < 3 ? "http://a/\($0)" : "last") }
     let lines = shard(tasks).map { String(decoding: $0, as: UTF8.self) }
     #expect(lines[1] == #"{"template":\#(String(decoding: tasks[0], as: UTF8.self))}"#)
     #expect(lines[2...] == [#"[1,2,"http://a/1"]"#, #"[2,3,"http://a/2"]"#, #"[3,1,"http://a/3","last"]"#])
-    #expect(shard(tasks, version: MessageVersion.templates - 1).map(ShardLine.index) == [0, 1, 2, 3])
+    #expect(shard(tasks, abbreviates: false).map(ShardLine.index) == [0, 1, 2, 3])
   }
 
   @Test(arguments: [#"{"index":0,"task":"echo"}"#, #"{"template":{"task":"echo"}}"#, #"{"template":7}"#])

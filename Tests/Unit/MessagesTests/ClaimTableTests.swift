@@ -63,7 +63,7 @@ import Testing
   func forgetting() {
     var table = ClaimTable(maxIdentities: 3)
     func note(_ name: String, _ epoch: Int, live: Set<String> = []) {
-      table.recordHolder(ShardSender(name: name, epoch: epoch), live: live)
+      table.recordHolder(ShardSender(name: name, epoch: epoch, token: UInt64(epoch)), live: live)
     }
     func epochs() -> [Int?] { ["a", "b", "c", "d", "e"].map { table[$0]?.epoch } }
     for (name, epoch) in [("a", 5), ("b", 6), ("c", 7), ("b", 8)] { note(name, epoch) }

@@ -136,8 +136,6 @@ import Testing
       Issue.record("\(writer.bytes)")
       return
     }
-    // A first-release coordinator parses this line as a load line.
-    #expect(try JSONValue.parse(writer.bytes)["load"] != nil)
     guard case .end? = ShardLine(ShardLine.endLine.dropLast()) else {
       Issue.record("no end")
       return

@@ -14,11 +14,11 @@ import Testing
   func roundTrip() throws {
     for heading in [
       ShardParameters(id: Self.ids[0], batch: "b", sender: Self.sender, acknowledgedShards: Array(Self.ids[1...])),
-      ShardParameters(id: Self.ids[0], batch: nil, sender: Self.sender, trace: TraceParentTests.example, version: 1),
+      ShardParameters(id: Self.ids[0], batch: nil, sender: Self.sender, trace: TraceParentTests.example),
       ShardParameters(id: Self.ids[0], batch: "b", sender: Self.sender, beginWithin: .milliseconds(1_500)),
     ] { #expect(try ShardParameters(Self.sent(heading.queryItems)) == heading) }
     for cancellation in [
-      ShardResumption(after: 0, sender: Self.sender), ShardResumption(after: 12, sender: Self.sender, version: 1),
+      ShardResumption(after: 0, sender: Self.sender), ShardResumption(after: 12, sender: Self.sender),
     ] { #expect(try ShardResumption(Self.sent(cancellation.queryItems)) == cancellation) }
     for cancellation in [
       ShardCancellation(keepsResults: false), ShardCancellation(keepsResults: true),
@@ -41,14 +41,6 @@ import Testing
     #expect(throws: QueryParameterError(name: "keep", text: "1", expected: "true or false")) {
       try ShardCancellation(Query(Array("keep=1".utf8)))
     }
-  }
-
-  @Test("the newer epoch is read from its field or, for a first-release node, as the largest number in the detail")
-  func epochs() {
-    let sentence = "The coordinator 'c1' was replaced: epoch 5 is older than 9."
-    #expect(ShardResponseHeader.epoch([ShardResponseHeader.epoch: "8"], detail: sentence) == 8)
-    #expect(ShardResponseHeader.epoch([:], detail: sentence) == 9)
-    #expect(ShardResponseHeader.epoch([:], detail: nil) == nil)
   }
 
   @Test("a task line has the index and the attempt number before the submitted members")
@@ -99,7 +91,7 @@ import Testing
     }
   }
 
-  @Test("a node's load survives a round trip, and fields that a first-release node omits get defaults")
+  @Test("a node's load survives a round trip, and omitted fields get defaults")
   func load() throws {
     var load = MemberLoad(
       capacity: 10, running: 3, queued: 1, coordinators: 2, done: 5, failed: 1, ratePerSecond: 2.5,
@@ -114,7 +106,7 @@ import Testing
     writer.object { load.write(into: &$0) }
     #expect(MemberLoad(status: writer.bytes) == load)
     let first = MemberLoad(status: Array(#"{"capacity":4,"running":0,"task_types":["echo"]}"#.utf8))
-    #expect(first?.version == 1 && first?.connectionsPerHost == nil && first?.repeatableTypes == [])
+    #expect(first?.version == nil && first?.connectionsPerHost == nil && first?.repeatableTypes == [])
     #expect(first?.resources == nil)
   }
 }

@@ -7,12 +7,19 @@ struct TaskFieldsTests {
     try TaskFields(parsing: Array(text.utf8)[...], for: reader)
   }
 
+  @Test("`auto` may be false, which is the same as omitting it")
+  func fixedLimit() throws {
+    let fields = try parse(#"{"limit":{"auto":false,"concurrency":2}}"#, for: .node)
+    #expect(fields.limit == TaskLimit(concurrency: 2))
+    #expect(throws: TaskSpecError.self) { try parse(#"{"limit":{"auto":false}}"#, for: .node) }
+  }
+
   @Test(
     "a null field counts as absent, so the same key may follow it, but no key may repeat after a value",
     arguments: [TaskFields.ParsingRole.node, .coordinator])
   func afterNull(reader: TaskFields.ParsingRole) throws {
     let fields = try parse(#"{"id":null,"id":"x"}"#, for: reader)
-    #expect(fields.id?.string == "x" && fields.hasCoordinatorFields)
+    #expect(fields.id?.string == "x" && !fields.hasCoordinatorFields)
     for text in [#"{"id":"x","id":null}"#, #"{"id":"x","id":"y"}"#] {
       #expect(throws: TaskSpecError.self) { try parse(text, for: reader) }
     }

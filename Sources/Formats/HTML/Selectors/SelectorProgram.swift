@@ -61,9 +61,6 @@ struct SelectorProgram: Sendable {
     }
   }
 
-  /// Whether any selector uses `:contains()`.
-  var usesContains: Bool { compounds.joined().contains { if case .contains = $0 { true } else { false } } }
-
   mutating func add(_ conditions: [Condition]) -> Compound {
     compounds.append(conditions)
     return compounds.count - 1

@@ -150,9 +150,6 @@ package struct DispatchMachine: Sendable {
 
   var isSendingSuspended: Bool { isFull || isHeld }
 
-  /// The node's protocol version (`MessageVersion`), or 1 if the node is unknown.
-  package func version(of node: String) -> Int { nodes[node]?.report.version ?? 1 }
-
   /// The number of batches that have not ended.
   package var runningBatches: Int { scheduler.batchCount + takeover.count }
 

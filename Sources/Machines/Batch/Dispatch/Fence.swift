@@ -29,13 +29,11 @@ package struct Fence: Sendable {
   }
 
   private struct Node: Sendable {
-    /// Whether the node supports claims. Nodes of older releases do not.
-    let supportsClaims: Bool
     /// Identifies the node's process, so that a restart can be detected.
     let process: UInt64?
     /// Whether `Effect.skip` has been emitted, because the node obeys another process.
     var isSkipped = false
-    var phase = Phase.inspected(ClaimRecord())
+    var phase = Phase.inspecting(request: 0)
     /// Whether the node's latest response reported a live twin.
     var reportsTwin = false
 
@@ -168,9 +166,9 @@ package struct Fence: Sendable {
 
   private mutating func apply(_ input: Input, at now: Instant, into effects: inout [Effect]) {
     switch input {
-    case .nodeSeen(let name, let supportsClaims, let process):
-      guard nodes[name]?.supportsClaims != supportsClaims || nodes[name]?.process != process else { return }
-      nodes[name] = Node(supportsClaims: supportsClaims, process: process)
+    case .nodeSeen(let name, let process):
+      guard nodes[name] == nil || nodes[name]?.process != process else { return }
+      nodes[name] = Node(process: process)
       inspect(name, into: &effects)
     case .nodeGone(let name): nodes[name] = nil
     case .inspected(let name, let request, let record):
@@ -178,11 +176,12 @@ package struct Fence: Sendable {
       handleInspection(record, of: name, at: now)
     case .claimed(let name, let request, let isGranted):
       guard case .claiming(request)? = nodes[name]?.phase else { return }
-      if isGranted { admit(name, hasObeyed: true, into: &effects) } else { backOff(name, at: now) }
-    case .obeyed(let name): if obedientNodes[name] == nil { recordObedience(of: name, process: nil) }
+      if isGranted { admit(name, into: &effects) } else { backOff(name, at: now) }
     case .nodeRestarted(let name, let process):
       if obedientNodes[name] != nil { recordObedience(of: name, process: process) }
-    case .refused(let name, let holder): handleRefusal(by: name, holder)
+    case .refused(let name, let holder):
+      if holder.token != term.token, holder.epoch >= term.epoch { standing = .deposed(node: name) }
+    case .successorSeen(let name): standing = .deposed(node: name)
     case .stored(let isDurable):
       guard isDurable else { return timers.add(now + Self.storeRetryDelay, .store) }
       term = storing.take() ?? term
@@ -208,7 +207,6 @@ package struct Fence: Sendable {
   // MARK: Inspecting
 
   private mutating func inspect(_ name: String, into effects: inout [Effect]) {
-    guard nodes[name]?.supportsClaims == true else { return }
     lastRequest += 1
     nodes[name]?.phase = .inspecting(request: lastRequest)
     // Until this process is active, ask the node to test whether the current holder is alive, if a twin is possible.
@@ -233,12 +231,12 @@ package struct Fence: Sendable {
   /// journal's previous terms, or if the node has seen a longer result log for some batch. Holders with an epoch below
   /// `horizon` are ignored, because their terms were forgotten or overruled.
   private func isNewer(_ record: ClaimRecord) -> Bool {
-    guard !term.isTransient, let holder = record.holder, let token = holder.token, token != term.token,
+    guard !term.isTransient, let holder = record.holder, holder.token != term.token,
       holder.epoch >= nextTerm.horizon
     else { return false }
     // `durableBytes` has only this process's unfinished batches. For any other batch, `.max` makes the comparison
     // false.
-    return !term.descends(from: token) || record.durableBytes.contains { $1 > durableBytes[$0] ?? .max }
+    return !term.descends(from: holder.token) || record.durableBytes.contains { $1 > durableBytes[$0] ?? .max }
   }
 
   // MARK: Before the first claim
@@ -339,10 +337,6 @@ package struct Fence: Sendable {
     // Claim only after the term, and the pause if one was requested, are durable.
     guard nextTerm == term, doubt.isDurable == doubt.isRequested else { return }
     for (name, record) in records where nodes[name]?.record != nil {
-      guard nodes[name]?.supportsClaims == true else {
-        admit(name, hasObeyed: false, into: &effects)
-        continue
-      }
       lastRequest += 1
       nodes[name]?.phase = .claiming(request: lastRequest)
       effects.append(.claim(name, request: lastRequest, ClaimRequest(sender: sender, revision: record.revision)))
@@ -374,10 +368,10 @@ package struct Fence: Sendable {
     timers.add(now + ClaimBarrier.reviewInterval, .review)
   }
 
-  /// Clears the node for use. `hasObeyed` is false for a node that was not claimed because it does not support claims.
-  private mutating func admit(_ name: String, hasObeyed: Bool, into effects: inout [Effect]) {
+  /// Clears the node for use.
+  private mutating func admit(_ name: String, into effects: inout [Effect]) {
     let process = nodes.removeValue(forKey: name)?.process
-    if hasObeyed { recordObedience(of: name, process: process) }
+    recordObedience(of: name, process: process)
     barrier.recordClaim(of: name)
     effects.append(.admit(name))
   }
@@ -385,19 +379,5 @@ package struct Fence: Sendable {
   private mutating func recordObedience(of name: String, process: UInt64?) {
     if obedientNodes.count >= Self.maxObedientNodes, obedientNodes[name] == nil { obedientNodes = [:] }
     obedientNodes.updateValue(process, forKey: name)
-  }
-
-  /// Handles a node's refusal of a request. A node of an older release has no claim record to inspect, and reports no
-  /// token. If such a node refuses before it has ever obeyed, it remembers an earlier process of this journal whose
-  /// clock was ahead and that saved no term. Raising the epoch is then enough.
-  private mutating func handleRefusal(by name: String, _ holder: ClaimHolder) {
-    // Without a token, an equal epoch may be this process's own, so only a higher one indicates a rival.
-    let isRival = holder.token.map { $0 != term.token && holder.epoch >= term.epoch } ?? (holder.epoch > term.epoch)
-    guard isRival else { return }
-    if holder.token != nil || obedientNodes[name] != nil {
-      standing = .deposed(node: name)
-    } else {
-      nextTerm.raise(above: holder.epoch)
-    }
   }
 }

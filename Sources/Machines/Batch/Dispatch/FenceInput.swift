@@ -24,20 +24,19 @@ extension Fence {
   }
 
   package enum Input: Sendable {
-    /// A node that is not admitted yet was seen. `supportsClaims` is false for nodes of older releases, which do not
-    /// support claims.
-    case nodeSeen(String, supportsClaims: Bool, process: UInt64? = nil)
+    /// A node that is not admitted yet was seen.
+    case nodeSeen(String, process: UInt64? = nil)
     case nodeGone(String)
     /// The response to `Effect.inspect`; nil if there was none.
     case inspected(String, request: Int, ClaimRecord?)
     /// The response to `Effect.claim`. A claim without a response counts as not granted.
     case claimed(String, request: Int, isGranted: Bool)
-    /// A node has accepted a request from this process.
-    case obeyed(by: String)
     /// An admitted node has a new process.
     case nodeRestarted(String, process: UInt64?)
-    /// A node has refused a request, or holds shards from a process with a higher epoch (fencing number).
+    /// A node has refused a request, because it obeys this holder.
     case refused(by: String, ClaimHolder)
+    /// An admitted node holds shards from a process with a higher epoch (fencing number).
+    case successorSeen(on: String)
     /// The outcome of `Effect.store`.
     case stored(isDurable: Bool)
     /// The pause requested by `Effect.doubt` is durable.

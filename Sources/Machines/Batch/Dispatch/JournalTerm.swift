@@ -47,8 +47,8 @@ package struct JournalTerm: Sendable, Equatable {
   /// data. Not stored.
   package private(set) var isTransient = false
 
-  /// Starts a new term. The epoch is at least the wall clock in milliseconds, because coordinators of older releases
-  /// use that as their epoch.
+  /// Starts a new term. The epoch is at least the wall clock in milliseconds, so that it exceeds those of
+  /// earlier processes even if their term was never stored.
   package init(identity: String, after previous: JournalTerm?, now: Timestamp, token: UInt64) {
     self.identity = identity
     self.token = token

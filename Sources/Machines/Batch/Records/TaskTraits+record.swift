@@ -32,7 +32,9 @@ extension TaskTraits {
     var host =
       flags.contains(.hostNumber) ? HostAddress(key: TaskKey(hash: TaskKey.mix(UInt64(reader.uint32()))), port: 0) : nil
     let (delay, deadline) = flags.contains(.times) ? (reader.uint32(), reader.uint32()) : (0, 0)
-    let tags = flags.contains(.tags) ? (0..<reader.uint8()).map { _ in NodeTag(&reader) } : []
+    var tags = flags.contains(.tags) ? (0..<reader.uint8()).map { _ in NodeTag(&reader) } : []
+    // Journal format 1 has tags for the protocol number. No node has them, so their tasks would wait forever.
+    tags.removeAll { $0.name.hasPrefix("@messages:") }
     if flags.contains(.host) { host = HostAddress(key: TaskKey(hash: reader.uint64()), port: reader.uint16()) }
     var limit = TaskLimit(ratePerSecond: rate, concurrency: concurrency, isAuto: flags.contains(.auto))
     if limit.isAuto, case let outage = reader.uint32(), outage > 0 { limit.outageTimeout = .milliseconds(outage) }

@@ -94,8 +94,6 @@ package struct NodeReport: Sendable, Equatable {
   /// Whether the node enforces rate and concurrency limits itself, and acknowledges shards. Nodes of older releases do
   /// neither.
   package var enforcesLimits = false
-  /// The node's protocol version (see `MessageVersion`).
-  package var version = 1
   /// An ID that changes each time the node starts. It is set only in a report that the node has just sent, because the
   /// scheduler takes it as proof that this process is alive.
   package var process: UInt64?

@@ -12,8 +12,7 @@ package struct TaskAmendment: Sendable {
   /// The argument name that refers to the nested member `total` of the `next` argument.
   package static let totalName = "next.total"
 
-  /// A JSON object of arguments to set. It is kept out of `json`, because older coordinators reject unknown members
-  /// there.
+  /// A JSON object of arguments to set. It is kept out of `json`, because the API takes it as `amend_args`.
   package private(set) var args: JSONValue?
   package var timeout: JSONValue?
   package var attempts: JSONValue?

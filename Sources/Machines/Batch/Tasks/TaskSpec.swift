@@ -112,19 +112,14 @@ package struct TaskSpec: Sendable {
       throw TaskSpecError(at: JSONPointer(tokens: ["key"]), "\"@host\" needs a task with a URL, such as args.url")
     }
     hasEchoedFields = id != nil || fields.meta != nil
-    let startAt = fields.startAt
-    // `start_at` and secrets need a node that supports the `jobs` version of the protocol. Such needs are expressed as
-    // reserved node tags.
-    let usesJobFeatures = startAt != nil || args.map { Secrets.areUsed(in: $0.bytes) } ?? false
     let tags = NodeTag.adding(
-      version: max(outline?.version ?? 1, usesJobFeatures ? MessageVersion.jobs : 1), stores: outline?.stores ?? [],
-      readStores: outline?.readStores ?? [], to: fields.tags ?? [])
+      stores: outline?.stores ?? [], readStores: outline?.readStores ?? [], to: fields.tags ?? [])
     forbidsHedging = outline?.forbidsHedging ?? false
     traits = TaskTraits(
       NodeConstraint(type: type, tags: tags), priority: priority,
       key: key, limit: limit, host: host,
       delay: Self.milliseconds(fields.delaySeconds),
-      deadline: Self.milliseconds(fields.deadlineSeconds), startAt: startAt)
+      deadline: Self.milliseconds(fields.deadlineSeconds), startAt: fields.startAt)
     guard traits.deadline == 0 || traits.deadline > traits.delay else {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["deadline_s"]),
@@ -158,16 +153,15 @@ package struct TaskSpec: Sendable {
   /// The task's key, with `@host` replaced by the host name.
   package var key: String? { declaredKey == Self.hostKey ? destinationName : declaredKey }
 
-  /// Returns the JSON to send to nodes. Coordinator-only members are removed, because nodes of the first release would
-  /// reject them.
+  /// Returns the JSON to send to nodes. Coordinator-only members are removed, because a node would parse them in vain,
+  /// and `meta` can be large.
   package static func forNodes(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     JSONValue.object(capacity: bytes.count) { writer in
-      // Drop coordinator-only members and null members, but keep a null `args`, which is a real value.
       var (meta, args): (JSONValue?, JSONValue?)
       JSONValue(trusted: bytes).forEachMember { key, value in
         let field = TaskField(key)
         if field == .meta, !value.isNull { meta = value } else if field == .args { args = value }
-        if field?.isForCoordinator != true, !value.isNull || field == .args { writer.member(key, value) }
+        if field?.isForCoordinator != true { writer.member(key, value) }
       }
       // A page of a crawl needs `meta` on the node, for its referrer.
       if let meta, let args, FetchOutline.readsMeta(args) { writer.member("meta", meta) }

@@ -31,7 +31,7 @@ package struct LinkEvidence: Equatable, Sendable {
   package struct Link: Equatable, Sendable {
     /// The URL as the page wrote it.
     package let href: String
-    /// Empty for other uses, such as a frame, and in the evidence of an older node.
+    /// Empty for other uses, such as a frame, and in stored evidence that has no roles.
     package var roles: Roles
 
     package init(_ href: String, roles: Roles = []) {

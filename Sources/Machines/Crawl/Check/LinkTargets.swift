@@ -37,7 +37,7 @@ struct LinkTargets {
 
     init(_ url: CrawlURL) {
       exact = url.exactKey
-      canonical = url.key(.checkingLinks)
+      canonical = url.key(.second)
     }
   }
 

@@ -24,7 +24,7 @@ package enum ParameterRole {
       let isSession =
         switch revision {
         case .first: name != "sid" && name != "session" || Self.isLongEnough(value)
-        case .second, .checkingLinks, .perSite: Self.isRandom(value)
+        case .second: Self.isRandom(value)
         }
       self = isSession ? .guessedSession : .content
     } else {

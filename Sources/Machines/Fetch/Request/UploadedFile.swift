@@ -58,11 +58,6 @@ struct UploadedFile {
   static func type(of filename: String) -> String? {
     filename.lowercased().split(separator: ".", omittingEmptySubsequences: false).dropFirst().last.flatMap { types[$0] }
   }
-
-  /// Whether this element of `files` needs a node with at least the protocol version `MessageVersion.pipeline`.
-  static func needsPipelineVersion(_ part: JSONValue) -> Bool {
-    part["file"] != nil || part["type"]?.string == "" || part["text"]?.kind == .number || part["text"]?.kind == .bool
-  }
 }
 
 /// A lenient Base64 decoder for task arguments. It accepts the line breaks that `base64 FILE` inserts, missing padding,

@@ -20,11 +20,6 @@ package struct FlowOutline {
   package private(set) var addedTasks: [JSONValue] = []
   /// Whether the flow has a `wait_until` step.
   package private(set) var hasTimedStep = false
-  /// Whether the flow uses scraping features, such as loops or CSS selectors. Only nodes with version 6 or later of the
-  /// cluster's message protocol support them.
-  package private(set) var usesScraping = false
-  /// The CSS selectors of the flow's `extract` steps.
-  package private(set) var selectors: [String] = []
   /// Whether all requests have idempotent methods.
   private var isIdempotent = true
   /// Whether every step has exactly one verb, and the steps could be read within the depth limit.
@@ -79,7 +74,6 @@ package struct FlowOutline {
       isIdempotent = isIdempotent && verb.isIdempotent
       return
     }
-    usesScraping = usesScraping || PlanReader.scrapingVerbs.contains(verb)
     switch verb {
     case "add":
       addsTasks = true
@@ -88,11 +82,6 @@ package struct FlowOutline {
     case "poll" where depth <= Self.depthLimit: read(step: value, depth: depth + 1)
     case "poll": isWellFormed = false
     case "wait_until": hasTimedStep = true
-    case "extract":
-      value.forEachMember { _, extraction in
-        usesScraping = usesScraping || extraction["css"] != nil || extraction["all"] != nil
-        if let selector = extraction["css"]?.string { selectors.append(selector) }
-      }
     default: break
     }
   }

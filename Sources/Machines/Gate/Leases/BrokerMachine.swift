@@ -88,9 +88,6 @@ package struct BrokerMachine: Sendable {
     lastPollNumber = .random(in: 0..<1 << 52, using: &generator)
   }
 
-  /// Whether the node is a cluster member that supports leases, and so enforces the cluster-wide limits.
-  package func enforcesLimits(_ node: String) -> Bool { linksByMember[node] != nil }
-
   /// The name of the node that `table` knows by this number.
   package func name(of node: Int) -> String? { links[node]?.name }
 

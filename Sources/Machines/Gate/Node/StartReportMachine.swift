@@ -26,13 +26,9 @@ package struct StartReportMachine: Sendable {
 
   /// Starts reporting to a coordinator that has just attached to the shard.
   ///
-  /// - Parameters:
-  ///   - acknowledges: whether to send a first report even if no task is held. False for an older coordinator, which
-  ///     assumes that all tasks are running.
-  ///   - isPickedUp: whether the event loops have picked up all tasks that they were given.
-  package mutating func begin(acknowledges: Bool, isPickedUp: Bool, at now: Instant) -> Instant? {
-    reported = acknowledges ? nil : [:]
-    guard acknowledges else { return schedule(now + GateLimits.heldReportDelay) }
+  /// - Parameter isPickedUp: whether the event loops have picked up all tasks that they were given.
+  package mutating func begin(isPickedUp: Bool, at now: Instant) -> Instant? {
+    reported = nil
     // Until the event loops have picked up the tasks, the wakeup is only a fallback for `tasksProgressed`.
     return schedule(isPickedUp ? now : now + GateLimits.heldReportInterval)
   }

@@ -108,7 +108,7 @@ extension BatchWorld {
     sendToCoordinator(.accepted(after: nil), on: number)
     startTasks(shard, request.wireID, on: node)
     // The start reporter notifies the coordinator of which tasks have not started yet.
-    withStartReporter(of: request.wireID, on: node) { $0.begin(acknowledges: true, isPickedUp: true, at: $1) }
+    withStartReporter(of: request.wireID, on: node) { $0.begin(isPickedUp: true, at: $1) }
     // Without a reader, the node keeps running the tasks only for a limited time, the grace period.
     if !request.isOpen { startGracePeriod(of: request.wireID, on: node) }
     let faultTime = now + generator.jitter(upTo: .milliseconds(500))
@@ -139,7 +139,7 @@ extension BatchWorld {
     sendToCoordinator(.alive, on: number)
     for result in retained.results[count...] { sendToCoordinator(.results([result]), on: number) }
     if retained.unfinished.isEmpty { sendToCoordinator(.ended(.complete), on: number) }
-    withStartReporter(of: id, on: node) { $0.begin(acknowledges: true, isPickedUp: true, at: $1) }
+    withStartReporter(of: id, on: node) { $0.begin(isPickedUp: true, at: $1) }
     if !request.isOpen { startGracePeriod(of: id, on: node) }
   }
 

@@ -114,7 +114,7 @@ extension FailoverWorld {
       if process.admitted.contains(node) {
         send(.poll(process.sender), to: node, process)
       } else {
-        plan(.fence(.nodeSeen(nodes[node].name, supportsClaims: true)), process, at: now + process.latencies[node] * 2)
+        plan(.fence(.nodeSeen(nodes[node].name)), process, at: now + process.latencies[node] * 2)
       }
     }
   }

@@ -156,9 +156,13 @@ final class BatchRenderer {
       writer.member("last_in_line", lastThrottled)
     }
     // `detail` explains the wait with the first cause that applies: the coordinator is holding back all tasks, the
-    // latest shard failed, or the nodes lack a feature that the tasks need.
+    // node that the tasks need may be one of another release, the latest shard failed, or the nodes lack a store.
+    let lacksNode = ["task_type", "where"].contains(reason.name)
     if let holdReason = fencing.waitDetail ?? dispatcher.backpressureReason {
       writer.member("detail", holdReason)
+    } else if lacksNode || reason == .capacity && nodes.authorities.isEmpty, let cause = nodes.findings.protocolMismatch
+    {
+      writer.member("detail", cause)
     } else if let refusal = batch.lastShardError {
       writer.member("detail", refusal)
     } else if let remedy = progress.missingFeature {
@@ -168,7 +172,7 @@ final class BatchRenderer {
     }
     if !progress.missingTaskTypes.isEmpty { writer.member("missing_task_types", progress.missingTaskTypes) }
     // The tasks need a task type or node tags (`where`) that no reachable node has.
-    if ["task_type", "where"].contains(reason.name) { writeUnreachableNodes(into: &writer) }
+    if lacksNode { writeUnreachableNodes(into: &writer) }
   }
 
   /// Lists unreachable nodes. The scheduler does not know their task types and tags, so one of them may be the node

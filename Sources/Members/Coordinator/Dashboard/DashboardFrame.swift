@@ -88,12 +88,6 @@ struct DashboardFrame {
         $0.member("draining", dispatcher.isDraining)
         $0.key("journal")
         if let failure = registry.journal.engine.failure { $0.string(failure.text) } else { $0.null() }
-        if case let outdated = report.outdated, !outdated.isEmpty {
-          $0.object("outdated") {
-            $0.member("count", outdated.count)
-            $0.member("names", outdated.prefix(CoordinatorLimits.maxListedNodes).map(\.name))
-          }
-        }
         guard let (member, expiry) = report.firstExpiry else { return }
         $0.object("certificate") {
           $0.member("member", member)

@@ -16,8 +16,7 @@ struct NodeCells {
   private var sentNames: [String?] = []
   /// Each node's state and load, by slot.
   private var rows = DeltaRows<Int>()
-  /// Each node's resource usage. It is separate from `rows`, because older releases of `ignareo top` ignore a row of
-  /// more than four numbers.
+  /// Each node's resource usage. It is separate from `rows`, because the event stream documents both.
   private var usage = DeltaRows<Int>()
 
   mutating func update(_ report: NodesReport) {

@@ -20,7 +20,7 @@ final class Acknowledgements: @unchecked Sendable {
   }
 
   /// This coordinator's identity, which each request carries.
-  var sender = ShardSender(name: "", epoch: 0)
+  var sender = ShardSender()
   private let client: HTTPClient
   private let requestBuilder: MemberRequestBuilder
   /// How long an acknowledgement waits for the node's next shard request.

@@ -131,9 +131,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
       name: node, availability: availability, capacity: load.capacity, load: load.running + load.queued,
       coordinators: load.coordinators, taskTypes: load.taskTypes, workerSlots: load.workerSlots)
     if !authenticatesClients { report.taskTypes.removeAll { $0 == ShippedCode.taskType } }
-    report.version = load.version
     report.connectionsPerHost = load.connectionsPerHost
-    report.enforcesLimits = load.version >= MessageVersion.leases
+    report.enforcesLimits = true
     report.shardHistory = load.shardHistory
     report.repeatableTypes = load.repeatableTypes
     report.tags = tags.all
@@ -144,7 +143,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   func nodeSeen(_ report: NodeReport, at authority: Authority) {
     guard fencing.admits(report, at: authority) else { return }
     transport.updateSender()
-    leases.feed(.nodeSeen(report.name, at: authority, supportsLeases: report.version >= MessageVersion.leases))
+    leases.feed(.nodeSeen(report.name, at: authority, supportsLeases: true))
     let isNew = nodes.authorities.updateValue(authority, forKey: report.name) == nil
     if isNew || query({ $0.awaitsReturn(of: report.name) }) { mark(.nodeJoined, report.name) }
     feed(.node(report))
@@ -264,9 +263,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   // MARK: Shutdown
 
-  /// Stops dispatching, and waits for non-repeatable tasks that the journal records as sent to reach their nodes. Nodes
-  /// of older releases cannot prove that a task never arrived, so the next coordinator would have to end such tasks as
-  /// `unknown`.
+  /// Stops dispatching, and waits for non-repeatable tasks that the journal records as sent to reach their nodes. A
+  /// node that restarts cannot prove that a task never arrived, so the next coordinator would end it as `unknown`.
   func finishSending(within wait: Duration) async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in

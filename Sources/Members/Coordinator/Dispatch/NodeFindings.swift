@@ -12,6 +12,9 @@ struct NodeFindings {
   /// The nodes that are alive but do not respond over HTTP, and therefore get no tasks.
   var unreachable: [(name: String, cause: String)] { poller?.unreachableNodes ?? [] }
 
+  /// Names a node that gets no tasks because it has another protocol number, and the fix.
+  var protocolMismatch: String? { poller?.incompatibleNode.map { "node \($0.name) gets no tasks because \($0.cause)" } }
+
   /// Adds a warning to results that carry `late_ms` (how late the task started) if the node's clock is skewed. A node
   /// measures `late_ms` with its own clock, so skew can make late results look punctual.
   func addingClockWarnings(to event: ShardEvent, from node: String) -> ShardEvent {

@@ -31,6 +31,8 @@ final class NodeWatch: @unchecked Sendable {
   private let log: Log
   /// The nodes that have responded to a poll and have not left or died since.
   private var polledNodes: [String: KnownNode] = [:]
+  /// The nodes whose latest response had another protocol number. They count as absent.
+  private var incompatibleNodes: Set<String> = []
   /// A cache of the names of `liveNodes`; nil when invalidated.
   private var cachedNames: [String]?
   /// The state machine that decides when an accusation takes effect.
@@ -76,7 +78,10 @@ final class NodeWatch: @unchecked Sendable {
 
   /// The nodes that are alive or suspect, and those that gossip has declared dead but whose accusation is deferred.
   var liveNodes: [ClusterMember] {
-    membership.members.filter { $0.meta.role == .node && ($0.isAliveOrSuspect || polledNodes[$0.name] != nil) }
+    membership.members.filter {
+      $0.meta.role == .node && ($0.isAliveOrSuspect || polledNodes[$0.name] != nil)
+        && !incompatibleNodes.contains($0.name)
+    }
   }
 
   /// The names of `liveNodes`. They are cached, because a starting coordinator requests them for every dispatcher input
@@ -105,9 +110,9 @@ final class NodeWatch: @unchecked Sendable {
   /// Handles a successful poll, and reports the node's load to the dispatcher unless `review` considers the node dead.
   private func handleLoad(_ load: MemberLoad, of member: ClusterMember) {
     guard let authority = member.meta.http else { return }
-    // `process` identifies the node's current process. Older releases omit it from the poll response, so fall back to
-    // the start time from gossip, which lags briefly after a restart.
-    let process = (load.process ?? member.meta.started.map { Int($0) }).map { UInt64(truncatingIfNeeded: $0) }
+    guard load.isCompatible else { return exclude(member, load) }
+    if incompatibleNodes.remove(member.name) != nil { cachedNames = nil }
+    let process = load.process.map { UInt64(truncatingIfNeeded: $0) }
     // To detect a restart, prefer `shardHistory` (the ID of the node's record of accepted shards), because `process`
     // also changes after the node's event loop was blocked.
     feed(.responded(member.name, process: load.shardHistory ?? process))
@@ -129,6 +134,15 @@ final class NodeWatch: @unchecked Sendable {
     if previous == nil, !member.isAliveOrSuspect { cachedNames = nil }
     report.process = process
     dispatcher.nodeSeen(report, at: authority)
+  }
+
+  /// Treats a node with another protocol number as absent. If it has replaced a process that had tasks, those are lost.
+  private func exclude(_ member: ClusterMember, _ load: MemberLoad) {
+    guard incompatibleNodes.insert(member.name).inserted else { return }
+    let cause = load.mismatch(release: member.meta.version, as: "coordinator")
+    log.error("node_incompatible", ["node": member.name, "cause": cause, "effect": "it gets no tasks"])
+    forget(member.name)
+    dispatcher.nodeGone(member.name)
   }
 
   /// Determines whether the node can take tasks. `load` is the poll response, or nil to use only gossip's metadata.
@@ -154,9 +168,11 @@ final class NodeWatch: @unchecked Sendable {
     cachedNames = nil
     switch change {
     case .left:
+      incompatibleNodes.remove(member.name)
       feed(.removed(member.name))
       if let node = forget(member.name) { dispatcher.nodeLeft(node.report, at: node.authority) }
     case .forgotten:
+      incompatibleNodes.remove(member.name)
       // A full membership table evicts members early, possibly while their accusation is still deferred.
       feed(.removed(member.name))
       apply(.dead, to: member.name)

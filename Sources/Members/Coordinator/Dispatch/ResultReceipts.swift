@@ -9,8 +9,8 @@ import Messages
 /// for the whole shard. Large results would fill the node's memory before then, and block further downloads. This class
 /// therefore sends receipts: requests that state how many results of each running shard are durable.
 ///
-/// A receipt is never retried. If it is lost, or an older node rejects it, the results are freed when their whole shard
-/// is acknowledged.
+/// A receipt is never retried. If it is lost, the results are freed when their whole shard is acknowledged.
+///
 /// Guarded by: the loop's thread.
 final class ResultReceipts: @unchecked Sendable {
   /// The read position in one shard's response stream.

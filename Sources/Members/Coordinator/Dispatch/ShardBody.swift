@@ -24,12 +24,11 @@ struct ShardBody: Sendable {
   private static let lineOverheadBytes = 32
   private static let codeMarker = Array("\"\(ShippedCode.taskType)\"".utf8)
 
-  /// - Parameter version: the node's `MessageVersion`.
-  init(_ entries: [Shard.Entry], _ tasks: JournalTasks, code stored: BatchCode, version: Int, chosenAt: Instant) {
+  init(_ entries: [Shard.Entry], _ tasks: JournalTasks, code stored: BatchCode, chosenAt: Instant) {
     self.chosenAt = chosenAt
     bytes.reserveCapacity(
       min(tasks.byteCount + tasks.count * Self.lineOverheadBytes, CoordinatorLimits.maxShardBodyBytes))
-    var writer = ShardTaskWriter(version: version)
+    var writer = ShardTaskWriter()
     // A task that is abbreviated on the wire (a `ShardVariant`) counts at its full size, because the node's memory
     // budget counts it that way.
     var taskBytes = 0

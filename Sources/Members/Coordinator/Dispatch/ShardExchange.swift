@@ -186,5 +186,5 @@ final class ShardExchange: @unchecked Sendable {
   private var refusalText: String { "it responded with \(status)" + (detail.map { ": \($0)" } ?? "") }
 
   /// The coordinator process that controls the node, if the node rejected this request because another process does.
-  var holder: ClaimHolder? { ClaimHolder(status: status, headers: headers, body: errorBody) }
+  var holder: ClaimHolder? { ClaimHolder(status: status, headers: headers) }
 }

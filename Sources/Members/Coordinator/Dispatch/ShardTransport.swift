@@ -99,14 +99,11 @@ final class ShardTransport: @unchecked Sendable {
   /// Reads the shard's tasks from the journal and builds its request body. If the tasks run uploaded code, that code is
   /// provided to the node before the machine is notified.
   func read(_ shard: Shard) {
-    guard let dispatcher, let batch = registry[shard.batch] else { return }
+    guard let batch = registry[shard.batch] else { return }
     let entries = shard.entries
     let code = writer.machine.code(of: batch.id)
     let chosenAt = loop.now
-    let version = dispatcher.query { $0.version(of: shard.node) }
-    let make: @Sendable (JournalTasks) -> ShardBody = {
-      ShardBody(entries, $0, code: code, version: version, chosenAt: chosenAt)
-    }
+    let make: @Sendable (JournalTasks) -> ShardBody = { ShardBody(entries, $0, code: code, chosenAt: chosenAt) }
     keeper.ids.readTasks(entries.map { Int($0.index) }, of: batch, make: make) { [weak self] read in
       guard let self else { return }
       guard let body = try? read.get(), !body.code.isEmpty, let authority = nodes.authorities[shard.node] else {
@@ -167,15 +164,10 @@ final class ShardTransport: @unchecked Sendable {
       return feed(.shardEvent(shard.id, .ended(.unsent(reason: "its node is gone", isRefused: false))))
     }
     let acknowledged = acknowledgements.takeIDs(for: shard.node)
-    // An override is a change that an operator has made to the running batch's limits. A node that enforces limits
-    // always gets an override line, even if nothing has changed.
-    let override = leases.enforcesLimits(shard.node) ? controller.override(of: shard.batch) ?? .unchanged : nil
-    let (version, hasStorePeer) = dispatcher.query {
-      ($0.version(of: shard.node), $0.scheduler.hasStorePeer(for: shard))
-    }
-    let context = version >= MessageVersion.scraping ? writer.machine.context(of: shard.batch) : nil
-    // Tasks that use secrets go only to nodes that support the secrets line. Without that line, the tasks would send
-    // their placeholders unexpanded.
+    // An override is a change that an operator has made to the running batch's limits.
+    let override = controller.override(of: shard.batch)
+    let hasStorePeer = dispatcher.query { $0.scheduler.hasStorePeer(for: shard) }
+    let context = writer.machine.context(of: shard.batch)
     let secrets = body.usesSecrets || context?.usesSecrets == true ? (secrets[shard.batch] ?? Secrets()).line : []
     // These lines precede the tasks in the body. The context is a value that a result has set for all later tasks of
     // the batch, such as robots.txt rules.
@@ -221,8 +213,6 @@ final class ShardTransport: @unchecked Sendable {
     let exchange = ShardExchange(on: loop, readingBudget, resultReader) { [weak self] event in
       guard let self else { return }
       if case .accepted = event, let chosenAt { dispatchTimes.record(loop.now - chosenAt) }
-      // Fencing learns whether the node accepts this coordinator process, or is controlled by another one (`holder`).
-      if case .accepted = event { fencing.feed(.obeyed(by: node)) }
       if case .ended(let outcome) = event {
         if let holder = exchanges.removeValue(forKey: id)?.holder { fencing.feed(.refused(by: node, holder)) }
         onOutcome(outcome)
@@ -309,14 +299,11 @@ final class ShardTransport: @unchecked Sendable {
     }
   }
 
-  /// Reports the node's shards to the machine. A node would refuse to resume shards of a higher epoch, so in that case
-  /// the inquiry fails, and is repeated after fencing has resolved the conflict.
+  /// Reports the node's shards to the machine, unless one has a higher epoch. This process has claimed the node, so
+  /// only a successor can have sent that shard.
   private func handleShardList(_ shards: [RetainedShard], heldBy node: String, _ inquiry: Int) {
-    guard let epoch = shards.map(\.epoch).max(), epoch > sender.epoch else {
-      return feed(.shardsListed(by: node, inquiry: inquiry, shards))
-    }
-    fencing.feed(.refused(by: node, ClaimHolder(epoch: epoch, token: nil)))
-    feed(.listingFailed(node, inquiry: inquiry, reason: "it holds shards of the higher epoch \(epoch)"))
+    guard shards.allSatisfy({ $0.epoch <= sender.epoch }) else { return fencing.feed(.successorSeen(on: node)) }
+    feed(.shardsListed(by: node, inquiry: inquiry, shards))
   }
 
   /// Asks a node which of this coordinator's shards it holds. Calls `then` once, within a few seconds.

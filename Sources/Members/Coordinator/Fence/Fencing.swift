@@ -100,7 +100,7 @@ final class Fencing: @unchecked Sendable {
       ?? (holdsTasks ? "the coordinator has restarted, and sends tasks once it has claimed all nodes" : nil)
   }
   /// This process's identity in requests to nodes. It is an empty placeholder before `begin`.
-  var sender: ShardSender { machine?.sender ?? ShardSender(name: "", epoch: 0) }
+  var sender: ShardSender { machine?.sender ?? ShardSender() }
 
   /// Registers a batch that an earlier process left unfinished. Call this before `begin`.
   func inherit(_ batch: BatchManifest, resultBytes: Int) {
@@ -136,8 +136,8 @@ final class Fencing: @unchecked Sendable {
       return true
     }
     let before = unadmitted.updateValue((report, authority), forKey: report.name)
-    // Notify the machine only of a new node, or of a node whose version or process has changed.
-    if before?.report.version != report.version || before?.report.process != report.process { feed(Self.seen(report)) }
+    // Notify the machine only of a new node, or of a node whose process has changed.
+    if before == nil || before?.report.process != report.process { feed(Self.seen(report)) }
     return false
   }
 
@@ -149,9 +149,7 @@ final class Fencing: @unchecked Sendable {
     feed(.nodeGone(node))
   }
 
-  private static func seen(_ report: NodeReport) -> Fence.Input {
-    .nodeSeen(report.name, supportsClaims: report.version >= MessageVersion.claims, process: report.process)
-  }
+  private static func seen(_ report: NodeReport) -> Fence.Input { .nodeSeen(report.name, process: report.process) }
 
   // MARK: The machine
 

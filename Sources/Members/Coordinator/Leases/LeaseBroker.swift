@@ -59,8 +59,6 @@ final class LeaseBroker: @unchecked Sendable {
       key: key, node: node, silence: loop.now - holder.lastContactAt, timeRemaining: holder.expiry - loop.now)
   }
 
-  func enforcesLimits(_ node: String) -> Bool { machine.enforcesLimits(node) }
-
   func close() {
     isClosed = true
     timer?.cancel()
@@ -116,7 +114,7 @@ final class LeaseBroker: @unchecked Sendable {
             .failure(error.message, isRefused: error.isRefused)
           } else if status == 200, let response = LeaseMessage(body) {
             .response(response)
-          } else if let holder = ClaimHolder(status: status, headers: headers, body: body) {
+          } else if let holder = ClaimHolder(status: status, headers: headers) {
             .replaced(by: holder)
           } else {
             .failure("its response with status \(status) is not a lease message", isRefused: false)

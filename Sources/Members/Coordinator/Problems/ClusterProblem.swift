@@ -96,7 +96,7 @@ struct ClusterProblem {
       object.member("queue", ifPresent: batch.queue)
     case .queue(let name, let segment):
       object.member("batch", ifPresent: segment?.text)
-      // For an unknown kind of problem, released versions of `ignareo top` show only the `name` field.
+      // `name` labels every subject, whatever its kind.
       object.member("name", name)
       object.member("queue", name)
     case .schedule(let name, let run):

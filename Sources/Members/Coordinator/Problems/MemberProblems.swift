@@ -31,10 +31,10 @@ struct MemberProblems {
     var expiring: [(name: String, expiry: CertificateExpiry)] = []
     for member in report.members {
       let problem = report.problem(of: member)
-      // List warnings, and errors that the member reports about itself. Skip the other errors, because `all` gets them
-      // from the scheduler and from its `unreachable` parameter, and an unresponsive node may be dead but not yet
-      // declared dead.
-      if let problem, problem.severity == .warning || member.problem != nil {
+      // List warnings, errors that the member reports about itself, and another protocol number. Skip the other errors,
+      // because `all` gets them from the scheduler and from its `unreachable` parameter, and an unresponsive node may
+      // be dead but not yet declared dead.
+      if let problem, problem.severity == .warning || member.problem != nil || report.isIncompatible(member) {
         reportedProblems.append((member.name, problem))
       }
       for expiry in member.meta.expiries where member.isAliveOrSuspect && expiry.expiresSoon(at: time) {

@@ -13,8 +13,7 @@ import Net
 final class ProblemWatch {
   /// The limit on problems in a response to `GET /problems`.
   private static let maxListed = 100
-  /// The limit on problems in each frame of the event stream. It is low because a frame is sent every second, and
-  /// released versions of `ignareo top` print every problem in the frame.
+  /// The limit on problems in each frame of the event stream. It is low because a frame is sent every second.
   private static let maxStreamed = 10
 
   private let dispatcher: Dispatcher

@@ -148,6 +148,15 @@ package final class LoadPoller: @unchecked Sendable {
     }
   }
 
+  /// The first by name of the live nodes that have another protocol number, with the cause and the fix.
+  package var incompatibleNode: (name: String, cause: String)? {
+    loop.assertCurrent()
+    guard let name = entries.lazy.filter({ $0.value.load?.isCompatible == false }).map(\.key).min(),
+      let load = entries[name]?.load
+    else { return nil }
+    return (name, load.mismatch(release: membership.member(named: name)?.meta.version, as: membership.meta.roleName))
+  }
+
   /// Returns the offset of the node's clock from this process's. It is measured only in `continuous` mode.
   package func clockOffset(of name: String) -> ClockOffset? {
     loop.assertCurrent()

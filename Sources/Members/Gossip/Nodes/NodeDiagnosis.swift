@@ -40,14 +40,15 @@ package struct NodeDiagnosis: Sendable {
 
   var isEjected: Bool { ejection != nil }
 
-  /// Combines the detected problems into one description. Returns nil if there are none. `member.problem` hides all
-  /// other problems, and `pollFailure` hides all but `member.problem`.
+  /// Combines the detected problems into one description. Returns nil if there are none. `member.problem`,
+  /// `pollFailure` and another protocol number each hide all other problems, in that order.
   ///
-  /// - Parameter observer: the local member. A poll failure of a live node is an error if the observer is a
-  ///   coordinator, which then cannot give the node tasks. Any other poll failure is a warning.
-  func problem(of member: ClusterMember, using resources: MemberResources? = nil, seenBy observer: ClusterMember?)
-    -> NodeProblem?
-  {
+  /// - Parameter observer: the local member. A live node's poll failure or other protocol number is an error if the
+  ///   observer is a coordinator, which then cannot give the node tasks. Otherwise it is a warning.
+  func problem(
+    of member: ClusterMember, load: MemberLoad? = nil, using resources: MemberResources? = nil,
+    seenBy observer: ClusterMember?
+  ) -> NodeProblem? {
     if let text = member.problem { return NodeProblem(text: text, severity: .error) }
     if let pollFailure {
       guard observer?.meta.role == .coordinator else {
@@ -55,6 +56,11 @@ package struct NodeDiagnosis: Sendable {
       }
       let text = "gets no tasks because it does not respond over HTTP: \(pollFailure)"
       return NodeProblem(text: text, severity: member.isAliveOrSuspect ? .error : .warning)
+    }
+    if let load, !load.isCompatible {
+      let cause = load.mismatch(release: member.meta.version, as: observer?.meta.roleName ?? "member")
+      guard observer?.meta.role == .coordinator else { return NodeProblem(text: cause, severity: .warning) }
+      return NodeProblem(text: "gets no tasks because \(cause)", severity: .error)
     }
     let errors = member.isAliveOrSuspect ? [ejectionText, impairment].compactMap(\.self) : []
     let warnings =

@@ -29,7 +29,6 @@ struct NodesPage {
     let flags =
       (report.isSlow(member) ? " slow" : "") + (isDraining ? " draining" : "")
       + (member.isAliveOrSuspect && member.meta.isStandby ? " standby" : "")
-      + (report.isOutdated(member) ? " outdated" : "")
     let isSuspectOrDead = member.state == .suspect || member.state == .dead
     let suspectedBy =
       isSuspectOrDead && !member.suspectedBy.isEmpty ? " by \(member.suspectedBy.joined(separator: ", "))" : ""

@@ -34,14 +34,16 @@ package struct NodesReport: Sendable {
   }
 
   package func problem(of member: ClusterMember) -> NodeProblem? {
-    (diagnoses[member.name] ?? NodeDiagnosis()).problem(of: member, using: resources(of: member), seenBy: observer)
+    (diagnoses[member.name] ?? NodeDiagnosis()).problem(
+      of: member, load: load(of: member), using: resources(of: member), seenBy: observer)
   }
 
   package func resources(of member: ClusterMember) -> MemberResources? {
     load(of: member)?.resources ?? (member.isSelf ? ownResources : nil)
   }
 
-  /// The number of nodes in each state, and the total capacity and running tasks of the live (alive or suspect) nodes.
+  /// The number of nodes in each state, and the total capacity and running tasks of the live (alive or suspect) nodes
+  /// that have this process's protocol number.
   package struct Totals: Equatable, Sendable {
     package var alive = 0
     package var suspect = 0
@@ -62,7 +64,7 @@ package struct NodesReport: Sendable {
       case .dead: totals.dead += 1
       case .left: totals.left += 1
       }
-      guard let load = load(of: member) else { continue }
+      guard let load = load(of: member), load.isCompatible else { continue }
       totals.capacity += load.capacity
       totals.running += load.running
     }
@@ -75,11 +77,8 @@ package struct NodesReport: Sendable {
     return all.min { $0.1.seconds < $1.1.seconds }
   }
 
-  /// The live nodes that report an outdated `MessageVersion` (the version of the protocol between coordinators and
-  /// nodes), and so lack some features of this process's release.
-  package var outdated: [ClusterMember] { members.filter(isOutdated) }
-
-  func isOutdated(_ member: ClusterMember) -> Bool { MessageVersion.isOutdated(load(of: member)?.version ?? .max) }
+  /// Whether the member is a live node with another protocol number.
+  package func isIncompatible(_ member: ClusterMember) -> Bool { load(of: member)?.isCompatible == false }
 
   /// Returns the member's last reported load, or nil if the member is dead or has left.
   package func load(of member: ClusterMember) -> MemberLoad? {
@@ -169,10 +168,7 @@ package struct NodesReport: Sendable {
   }
 
   private static func write(_ load: MemberLoad, into object: inout JSONWriter) {
-    if MessageVersion.isOutdated(load.version) {
-      object.member(MessageVersion.name, load.version)
-      object.member("missing_features", MessageVersion.features(after: load.version))
-    }
+    if !load.isCompatible { object.member(MessageVersion.name, ifPresent: load.version) }
     object.member("task_types", load.taskTypes)
     if !load.stores.isEmpty { object.member("stores", load.stores) }
     object.member("capacity", load.capacity)

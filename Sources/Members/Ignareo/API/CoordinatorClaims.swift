@@ -27,7 +27,7 @@ final class CoordinatorClaims {
       ? "epoch \(sender.epoch) is older than \(holder.epoch)" : "another process has epoch \(holder.epoch)"
     var problem = TaskQuery.conflict("The coordinator '\(sender.name)' was replaced: \(cause).")
     problem.headers.add(ShardResponseHeader.epoch, String(holder.epoch))
-    if let token = holder.token { problem.headers.add(ShardResponseHeader.term, String(token, radix: 16)) }
+    problem.headers.add(ShardResponseHeader.term, String(holder.token, radix: 16))
     throw problem
   }
 

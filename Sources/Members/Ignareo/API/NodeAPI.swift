@@ -2,6 +2,7 @@ internal import Clockwork
 internal import Gossip
 package import HTTP
 internal import JSON
+internal import Messages
 package import Net
 
 /// A node's HTTP API. Routes each request to the endpoint that handles it.
@@ -71,6 +72,10 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     guard let route = NodeRoute(request.pathSegments) else { return exchange.respond(.notFound(request.path)) }
     exchange.routeIndex = route.template.rawValue
     exchange.outlastsHalfClose = !route.template.isForCoordinators
+    // Checked first, because a coordinator of another release may send parameters that this one would refuse.
+    if route == .shards, request.method == "POST", let problem = Problem(protocolOf: request.query) {
+      return exchange.respond(problem)
+    }
     route.template.operation(for: exchange)?.check(exchange) { [self] in dispatch(exchange, route) }
   }
 
@@ -170,6 +175,17 @@ extension Problem {
   fileprivate static let starting = Problem(
     status: 503, code: "starting", title: "The node is starting", detail: "It has not joined its cluster yet.",
     retryAfter: 1)
+
+  /// The refusal of a shard with another protocol number; nil if the number is this node's. It is a 503, so that the
+  /// coordinator keeps the tasks queued. To a coordinator, a 409 means that it was replaced.
+  fileprivate init?(protocolOf query: Query) {
+    let number = query[MessageVersion.name].flatMap { Int($0) }
+    guard number != MessageVersion.current else { return nil }
+    self.init(
+      status: 503, code: "incompatible", title: "The coordinator has another protocol",
+      detail: MessageVersion.mismatch(with: "The coordinator", release: nil, number: number, as: "node") + ".",
+      retryAfter: 5)
+  }
 
   init(_ refusal: PoolRefusal) {
     self.init(

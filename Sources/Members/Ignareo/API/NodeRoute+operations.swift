@@ -27,7 +27,7 @@ extension NodeRoute.Template: RouteTemplate {
       ]
     case .shard:
       [
-        Operation("GET", Self.sender + ["after", "messages"]),
+        Operation("GET", Self.sender + ["after"]),
         Operation("DELETE", Self.sender + ["keep", "unbegun"], lists: ["index"]),
       ]
     case .leases: [Operation("POST", Self.sender, takesBody: true)]

@@ -309,10 +309,8 @@ final class ShardEndpoints {
       cancellation = try TaskQuery.read { () throws(QueryParameterError) in
         try ShardCancellation(exchange.request.query)
       }
-      // The token identifies the coordinator's process. Older coordinators send none with this request, so their claim
-      // cannot be checked.
       let sender = try TaskQuery.read { () throws(QueryParameterError) in try ShardSender(exchange.request.query) }
-      if sender.token != nil { try claims.admit(sender) }
+      try claims.admit(sender)
     } catch {
       return exchange.respond(error)
     }

@@ -32,12 +32,8 @@ final class ShardReader: LineConsumer {
   @exclusivity(unchecked) private var taskReader: ShardedTaskReader
   private let caches: ShardBatch.Caches
 
-  /// Returns the batch-wide state for the shard's tasks.
-  ///
-  /// - Parameter version: the coordinator's `MessageVersion`.
-  func batch(version: Int) -> ShardBatch {
-    ShardBatch(secrets: secrets, context: context, caches: caches, version: version)
-  }
+  /// The batch-wide state for the shard's tasks.
+  var batch: ShardBatch { ShardBatch(secrets: secrets, context: context, caches: caches) }
 
   /// - Parameter done: called once, after all lines are read or with the problem that stopped the reading. The reserved
   ///   capacity has been released by then.

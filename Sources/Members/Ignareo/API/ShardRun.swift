@@ -59,8 +59,6 @@ final class ShardRun: @unchecked Sendable {
   private var graceTimer: LoopTimer?
   /// Runs while the shard is finished and has no reader. Discards the shard when it fires.
   private var retentionTimer: LoopTimer?
-  /// The coordinator's `MessageVersion`, which determines the messages that it understands.
-  private var version: Int
   /// Reports to the coordinator which tasks have not started yet. The report calls these tasks "held".
   private lazy var startReporter = StartReporter(
     startGroup, on: pool.loop, scan: { [weak self] in self?.heldTasks }, send: { [weak self] in self?.send($0) ?? true }
@@ -84,19 +82,15 @@ final class ShardRun: @unchecked Sendable {
     id = parameters.id
     batch = parameters.batch
     sender = parameters.sender
-    version = parameters.version
     self.pool = pool
     self.registry = registry
     self.policy = policy
     batchHash = parameters.batch.hashValue
     indexes = lines.map(\.index)
     isRepeatable = lines.allSatisfy { (try? $0.draft.get())?.isRepeatable == true }
-    // Additions are the child tasks and shared data that a task adds to its batch. Older coordinators do not support
-    // them.
-    let supportsAdditions = parameters.batch != nil && parameters.version >= MessageVersion.scraping
     startGroup = StartGroup(
       sender: parameters.sender.name, batchID: parameters.batch, trace: parameters.trace,
-      batch: supportsAdditions ? contents.batch(version: parameters.version) : nil,
+      batch: parameters.batch == nil ? nil : contents.batch,
       hasStorePeer: parameters.hasStorePeer)
     receivedAt = MonotonicClock.now
     if let time = parameters.beginWithin { startDeadline = receivedAt + time }
@@ -127,9 +121,7 @@ final class ShardRun: @unchecked Sendable {
       }
     }
     pool.fillSlots()
-    // `acknowledges` sends a first report even if no task is held, which confirms that the shard was accepted. Older
-    // coordinators get that report only if the shard has non-repeatable tasks.
-    startReporter.begin(acknowledges: version >= MessageVersion.leases || startReporter.isUrgent)
+    startReporter.begin()
     endIfDone()
   }
 
@@ -222,8 +214,7 @@ final class ShardRun: @unchecked Sendable {
 
   /// The tasks that have not started, each with the reason; nil if they cannot be reported to the coordinator.
   private var heldTasks: [HeldTask]? {
-    // Coordinators before message version 2 do not understand the report.
-    guard case .running = phase, isAttached, version >= 2 else { return nil }
+    guard case .running = phase, isAttached else { return nil }
     return records.compactMap { index, record in
       guard var reason = record.holdReason else { return nil }
       // `limit` only says that the task waits at the rate limiter (`gate`), which knows the more specific reason.
@@ -296,9 +287,8 @@ final class ShardRun: @unchecked Sendable {
     cancelTimers()
     flush()
     registry?.markActive(self)
-    version = resumption.version
     outlet.attach(exchange, after: resumption.after)
-    startReporter.begin(acknowledges: true)
+    startReporter.begin()
   }
 
   /// Charges the results that are being serialized or are unsent to the node's budget for response bodies.
@@ -396,8 +386,8 @@ final class ShardRun: @unchecked Sendable {
 
   /// Passes serialized lines from `writer` to `outlet`, and accounts for their memory.
   private func append(_ lines: ResultLineWriter.Lines) {
-    // Only an attached coordinator that is new enough acknowledges lines, so only then do they count in `window`.
-    if lines.largeValueBytes > 0, isAttached, version >= ShardReceipt.version {
+    // Only an attached coordinator acknowledges lines, so only then do they count in `window`.
+    if lines.largeValueBytes > 0, isAttached {
       window?.add(line: outlet.count + lines.count, bytes: lines.largeValueBytes, at: pool.loop.now)
     }
     let before = footprint

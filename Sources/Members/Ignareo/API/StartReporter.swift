@@ -32,9 +32,7 @@ final class StartReporter {
     set { machine.isUrgent = newValue }
   }
 
-  func begin(acknowledges: Bool) {
-    wake(at: machine.begin(acknowledges: acknowledges, isPickedUp: queue.isPickedUp, at: loop.now))
-  }
+  func begin() { wake(at: machine.begin(isPickedUp: queue.isPickedUp, at: loop.now)) }
 
   func tasksProgressed() { wake(at: machine.tasksProgressed(at: loop.now)) }
 

@@ -1,7 +1,7 @@
 internal import Messages
 
-/// The batch-wide state that a shard's tasks can access. It exists only if the shard's coordinator supports additions
-/// (child tasks and shared data that a task adds to its batch).
+/// The batch-wide state that a shard's tasks can access. Only a task that has it can make additions (child tasks and
+/// shared data for its batch).
 final class ShardBatch: Sendable {
   /// The batch's entries in the node's caches, which outlive a shard.
   struct Caches: Sendable {
@@ -15,22 +15,19 @@ final class ShardBatch: Sendable {
   /// The value that an earlier task set for all later tasks of the batch, if any.
   let context: SharedContext?
   let caches: Caches
-  /// The coordinator's `MessageVersion`.
-  let version: Int
 
-  init(secrets: ShardSecrets?, context: SharedContext?, caches: Caches, version: Int) {
+  init(secrets: ShardSecrets?, context: SharedContext?, caches: Caches) {
     self.secrets = secrets
     self.context = context
     self.caches = caches
-    self.version = version
   }
 
   /// Returns a batch without a coordinator, whose only purpose is to let an attempt add tasks.
   static func standalone() -> ShardBatch {
     let caches = Caches(
-      receivedKeys: ReceivedKeys().scope(batch: nil, from: ShardSender(name: "", epoch: 0)),
+      receivedKeys: ReceivedKeys().scope(batch: nil, from: ShardSender()),
       cookieJars: CookieJarCache().scope(batch: nil),
       robots: RobotsCache().scope(batch: nil))
-    return ShardBatch(secrets: nil, context: nil, caches: caches, version: MessageVersion.current)
+    return ShardBatch(secrets: nil, context: nil, caches: caches)
   }
 }

@@ -35,7 +35,6 @@ struct CrawlSeed: Sendable {
   func run() async throws -> JSONValue {
     let existingPlan = try context.crawlPlan(seed.id)
     try refuseSecrets()
-    try refuseOldCoordinator()
     try await context.waitForStartTime()
     if let directory = context.runner.checkedSite?.directory { return try await start(in: directory.host) }
     return seed.options.hasSeparateSites ? try await startRow(sharing: existingPlan) : try await startAll()
@@ -129,12 +128,6 @@ struct CrawlSeed: Sendable {
     return resultValue(plan.sites).appending(membersOf: output.reports ?? .null)
   }
 
-  /// The version of the message format that the batch's coordinator uses.
-  private var coordinatorVersion: Int { context.run.shared.batch?.version ?? 1 }
-
-  /// The version of the crawl rules, chosen for the options and for what the coordinator supports.
-  private var revision: CrawlRevision { CrawlRevision(seed.options, coordinatorVersion: coordinatorVersion) }
-
   /// Fetches robots.txt for each origin.
   ///
   /// - Returns: each origin with its rules, followed by the aliases to which their robots.txt redirected. `fetch` is
@@ -159,8 +152,7 @@ struct CrawlSeed: Sendable {
       results.append((site, fetch))
     }
     try check(failures, results.map(\.site))
-    // The first revision of the crawl rules has no aliases.
-    for index in results.indices where revision != .first {
+    for index in results.indices {
       guard let fetch = results[index].fetch, var alias = fetch.movedTo.flatMap(results[index].site.alias),
         !results.contains(where: { $0.site.origin == alias.origin })
       else { continue }
@@ -169,22 +161,6 @@ struct CrawlSeed: Sendable {
       results.append((alias, fetch))
     }
     return results
-  }
-
-  /// Throws if the options need a newer coordinator.
-  private func refuseOldCoordinator() throws(TaskFailure) {
-    let needsSecondRevision = seed.options.listsLinks || !seed.options.include.isEmpty
-    // `revision` is `first` only for the oldest coordinators, and then lacks some options. Any later revision needs a
-    // minimum coordinator version.
-    guard revision == .first ? needsSecondRevision : coordinatorVersion < revision.messageVersion else { return }
-    let flags =
-      switch revision {
-      case .first, .second: "--include and --skipped need"
-      case .checkingLinks: "--check-links needs"
-      case .perSite: "separate_sites and max_pages_per_site need"
-      }
-    throw TaskFailure(
-      .badArguments, "/crawl: \(flags) a coordinator that is as new as this node; upgrade it", pointer: "/crawl")
   }
 
   /// Rejects a scope or pattern that contains a secret. The context is stored with secrets masked, so such a scope or
@@ -219,7 +195,7 @@ struct CrawlSeed: Sendable {
     let task = context.run.shared.pass?.task
     let pace = CrawlPlan.RequestLimit(task?.limit ?? TaskLimit(), hasCustomKey: task?.hasCustomKey == true)
     let year = Int(WallClock.now.rfc3339.prefix(4)) ?? 0
-    return CrawlPlan(id: seed.id, options: options, sites: sites, requestLimit: pace, year: year, revision: revision)
+    return CrawlPlan(id: seed.id, options: options, sites: sites, requestLimit: pace, year: year, revision: .second)
   }
 
   /// The seed task's result, which lists each origin with its crawl delay or the reason why it is unreachable.

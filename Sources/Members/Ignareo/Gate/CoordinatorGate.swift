@@ -40,9 +40,7 @@ final class CoordinatorGate {
   /// Returns the limits and priority for a shard that has just arrived.
   func policy(for parameters: ShardParameters) -> ShardPolicy {
     lastContactAt = loop.now
-    // A coordinator whose protocol predates leases enforces the limits itself.
-    guard parameters.version >= MessageVersion.leases else { return ShardPolicy(gate: gate, enforcesLimits: false) }
-    return parameters.batch.flatMap { overrides[$0]?.policy } ?? ShardPolicy(gate: gate, enforcesLimits: true)
+    return parameters.batch.flatMap { overrides[$0]?.policy } ?? ShardPolicy(gate: gate)
   }
 
   /// Records an override of a batch's priority and limits.
@@ -55,7 +53,7 @@ final class CoordinatorGate {
     {
       overrides[oldest.key] = nil
     }
-    let policy = ShardPolicy(gate: gate, enforcesLimits: true, override: override)
+    let policy = ShardPolicy(gate: gate, override: override)
     overrides[override.batch] = ReceivedOverride(
       version: (epoch, override.revision), policy: policy, receivedAt: loop.now)
     return policy

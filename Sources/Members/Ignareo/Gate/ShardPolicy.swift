@@ -7,17 +7,14 @@ internal import Messages
 /// key, which is either a host or a custom string.
 final class ShardPolicy: Sendable {
   let gate: SharedGate
-  /// False for an older coordinator, which enforces the limits itself.
-  let enforcesLimits: Bool
   private let priority: Int8?
   private let customLimits: [TaskKey: TaskLimit]
   private let hostLimits: [TaskKey: TaskLimit]
   /// The override's limit for all keys that it does not name.
   private let wildcardLimit: TaskLimit?
 
-  init(gate: SharedGate, enforcesLimits: Bool, override: BatchOverride? = nil) {
+  init(gate: SharedGate, override: BatchOverride? = nil) {
     self.gate = gate
-    self.enforcesLimits = enforcesLimits
     priority = override?.priority
     var custom = [TaskKey: TaskLimit]()
     var hosts = [TaskKey: TaskLimit]()
@@ -37,14 +34,13 @@ final class ShardPolicy: Sendable {
 
   /// The limit on starting the task. It is empty if the task is unlimited.
   func limit(of task: TaskPolicy) -> TaskLimit {
-    guard enforcesLimits, let key = task.key else { return TaskLimit() }
+    guard let key = task.key else { return TaskLimit() }
     return (task.hasCustomKey ? customLimits[key] : hostLimits[key]) ?? wildcardLimit ?? task.limit
   }
 
   /// The limit on one request of the task. A limit on a custom key counts only tasks, but if that limit is adaptive
   /// (`isAuto`), it must still observe the responses to their requests.
   func limit(of task: TaskPolicy, at host: TaskKey) -> TaskLimit {
-    guard enforcesLimits else { return TaskLimit() }
     guard task.hasCustomKey else { return hostLimits[host] ?? wildcardLimit ?? task.limit }
     let taskLimit = limit(of: task)
     return taskLimit.isAuto ? TaskLimit(isAuto: true, outageTimeout: taskLimit.outageTimeout) : TaskLimit()

@@ -89,7 +89,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   /// Creates a pass that applies `limit` to each host, at a gate of its own, for requests that no coordinator sent.
   init(standalone limit: TaskLimit, on loop: EventLoop) {
     task = TaskPolicy(key: "@host", host: nil, limit: limit, priority: 0)
-    policy = ShardPolicy(gate: .standalone(on: loop), enforcesLimits: true)
+    policy = ShardPolicy(gate: .standalone(on: loop))
     self.loop = loop
     group = 0
     order = 0

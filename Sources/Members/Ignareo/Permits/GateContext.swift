@@ -16,7 +16,7 @@ struct GateContext: Sendable {
   var gate: SharedGate { policy.gate }
 
   /// The same gate, for a request that belongs to no task or batch.
-  var withoutTask: GateContext { GateContext(policy: ShardPolicy(gate: gate, enforcesLimits: policy.enforcesLimits)) }
+  var withoutTask: GateContext { GateContext(policy: ShardPolicy(gate: gate)) }
 
   /// The remaining time of a `Retry-After` pause on the task's rate-limit key.
   var remainingPause: Duration? {
@@ -47,7 +47,7 @@ extension GateContext {
   /// Creates a context with its own gate, for requests that belong to no coordinator. Limits are enforced only among
   /// the users of the returned value.
   static func standalone(on loop: EventLoop) -> GateContext {
-    GateContext(policy: ShardPolicy(gate: .standalone(on: loop), enforcesLimits: true))
+    GateContext(policy: ShardPolicy(gate: .standalone(on: loop)))
   }
 
   private init(policy: ShardPolicy) {

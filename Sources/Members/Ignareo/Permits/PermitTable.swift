@@ -100,9 +100,6 @@ final class PermitTable {
 
   /// Requests a concurrency slot at the gate. Once the permit has one, `start` follows.
   private func admit(_ number: Int, _ request: PermitRequest, for owner: Owner) {
-    guard owner.context.policy.enforcesLimits else {
-      return reply(number, .refused("the coordinator is too old to limit a worker's requests; upgrade it"))
-    }
     guard permits.count < capacity else {
       return reply(number, .refused("the process already holds or waits for \(capacity) permits; send fewer at once"))
     }

@@ -139,7 +139,6 @@ package final class NodeService: @unchecked Sendable {
   package func status(name: String, version: String, resources: MemberResources? = nil) -> [UInt8] {
     let load = load
     var memberLoad = load.memberLoad
-    memberLoad.version = MessageVersion.current
     memberLoad.connectionsPerHost = connectionsPerHost
     memberLoad.readStores = runners[0].stores.readableNames
     memberLoad.stores = runners[0].stores.names

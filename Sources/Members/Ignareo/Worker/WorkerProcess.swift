@@ -140,11 +140,9 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
         setting: [
           ("IGNAREO_WORKER", specification.name), ("IGNAREO_WORKER_NUMBER", "\(number)"),
           WorkerPools.mark.environmentVariable,
-          // These variables advertise features that older nodes lack. Older nodes ignore `add` in a response.
+          // Workers may test these documented variables before they use a feature.
           ("IGNAREO_WORKER_CAN_ADD", "1"),
-          // Older nodes treat `hello` as invalid output, and a `log` line as a response.
           ("IGNAREO_WORKER_PROTOCOL", "2"),
-          // Older nodes treat a permit request as the task's response.
           ("IGNAREO_WORKER_PERMITS", "1"),
         ],
         // Without an explicit list of variables, the process inherits all of them except the node's token.

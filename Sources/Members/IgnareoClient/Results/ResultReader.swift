@@ -24,9 +24,6 @@ package final class ResultReader: @unchecked Sendable {
   private let valve: StreamValve?
   private let onResult: (ArraySlice<UInt8>) -> Void
   private let onIdle: () -> Void
-  /// The stream's idle timeout. It doubles each time a stream times out without any data, because older coordinators
-  /// send no heartbeats and may take a long time to find a matching result.
-  private var idleTimeout = CoordinatorClient.streamIdleTimeout
 
   /// - Parameters:
   ///   - validates: whether to validate each result as JSON. Pass false if `onResult` only copies the bytes, which the
@@ -124,26 +121,18 @@ package final class ResultReader: @unchecked Sendable {
 
   private func readOnce(follow: Bool) async throws(ClientError) {
     var lines = LineSplitter()
-    var isEmpty = true
     let statusFilter = statuses.isEmpty ? "" : "&status=\(statuses.joined(separator: ","))"
     let query = "\(isInOrder ? "order=index&from" : "after")=\(cursor)\(follow ? "&follow=true" : "")\(statusFilter)"
-    do throws(ClientError) {
-      let path = "/batches/\(id)/results?\(query)&heartbeat=true"
-      try await client.follow(path, idleTimeout: idleTimeout, valve: valve) { [self] chunk in
-        isEmpty = false
-        idleTimeout = CoordinatorClient.streamIdleTimeout
-        try? lines.feed(chunk) { line, _ in
-          // A line without a sequence number is a heartbeat or the final summary, not a result.
-          guard let seq = cursorValue(of: line), seq > cursor else { return }
-          cursor = seq
-          self.onResult(line)
-        }
-        onIdle()
-        return true
+    let path = "/batches/\(id)/results?\(query)&heartbeat=true"
+    try await client.follow(path, idleTimeout: CoordinatorClient.streamIdleTimeout, valve: valve) { [self] chunk in
+      try? lines.feed(chunk) { line, _ in
+        // A line without a sequence number is a heartbeat or the final summary, not a result.
+        guard let seq = cursorValue(of: line), seq > cursor else { return }
+        cursor = seq
+        self.onResult(line)
       }
-    } catch {
-      if isEmpty, error.kind == .idleTimeout { idleTimeout = min(idleTimeout * 2, .seconds(3_600)) }
-      throw error
+      onIdle()
+      return true
     }
     // If a proxy ends responses by closing the connection, a truncated response looks complete except for its partial
     // last line.

@@ -8,7 +8,6 @@ import { attribute, h, list, show, table, text } from "./dom.js";
 import { expiry } from "./expiry.js";
 import { bytes, cores, count, milliseconds, rate, since, span } from "./format.js";
 import { live, nodeCounts } from "./live.js";
-import { outdatedText } from "./problems.js";
 import { resourceCharts } from "./resources.js";
 import { t } from "./texts.js";
 
@@ -30,7 +29,6 @@ export function condition(member) {
 export function nodes(context, name) {
   const cells = nodeCells(context);
   const headline = h("h1");
-  const outdated = h("p.soft.outdated");
   const banner = errorBanner();
   const search = h("input", { type: "search", "aria-label": t("find_node"), placeholder: t("find_node") });
   // The page accepts the same query parameters as the API, such as /nodes?state=dead.
@@ -92,7 +90,6 @@ export function nodes(context, name) {
     const word = condition(member);
     const tags = Object.entries(member.tags ?? {}).map(pair => pair.join("="));
     if (member.role !== "node") tags.unshift(t(member.standby ? "role_standby" : "role_" + member.role));
-    if (member.missing_features) tags.unshift(t("outdated"));
     text(parts.name.children[1], tags.join(" · "));
     parts.state.firstChild.className = "state " + word;
     text(parts.state.firstChild, t(word));
@@ -161,16 +158,13 @@ export function nodes(context, name) {
     });
   }
   context.failed = banner.setError;
-  context.watch(() => {
-    cells.update();
-    show(text(outdated, outdatedText()), !name && outdated.textContent !== "");
-  });
+  context.watch(() => cells.update());
   context.title(name ?? t("nodes"));
 
   const tiles = h("section", cells.node);
   const members = h("section.members", h("div.heading", search, state, order, range, h("div.pager", back, next)), node);
   const page = h("div",
-    h("section.verdict", headline, outdated),
+    h("section.verdict", headline),
     name ? [members, charts.node, tiles] : [tiles, members]);
   show(page, false);
   return h("div", banner.node, page);
@@ -221,8 +215,6 @@ function evidence(member, isOwnPage) {
     if (level || (at && isOwnPage)) lines.push([level ? "against" : "advice", detail]);
   }
   if (!isOwnPage) return lines;
-  const missing = member.missing_features?.join("; ");
-  if (missing) lines.push(["against", t("missing_features", { features: missing })]);
   const details = [member.http && `HTTP ${member.http}`, member.gossip && `gossip ${member.gossip}`, member.version];
   lines.push(["advice", details.filter(Boolean).join(" · ")]);
   if (member.task_types) lines.push(["advice", `${t("task_types")}: ${member.task_types.join(", ")}`]);

@@ -29,7 +29,7 @@ export function problems(context) {
     const worst = live.problems.find(({ severity }) => severity !== "info");
     sign.className = "sign " + (worst ? levels[worst.severity] : "good");
     text(headline, worst ? headlineOf(worst) : healthyHeadline(isEmpty));
-    items.update([...(fullList && live.problemsOmitted ? fullList : live.problems), ...outdated()]);
+    items.update(fullList && live.problemsOmitted ? fullList : live.problems);
     show(text(more, t("more_problems", { n: count(live.problemsOmitted) })), live.problemsOmitted > 0 && !fullList);
   }
   return { node: h("section.verdict", h("h1", sign, headline), items.node, more), update };
@@ -91,7 +91,6 @@ const expiryOf = ({ node: member, certificate: kind, expires_at }) => expiry({ m
 
 /** A problem's text. The coordinator's messages are in English, so Chinese texts are built here. */
 function description(problem) {
-  if (problem.kind === "outdated") return t("problem_outdated", values(problem));
   const end = problem.ends_in_s ? t("about", { time: span(problem.ends_in_s) }) : "";
   const start = problem.severity === "info" ? "" : ` · ${t("since", { time: time(problem.since) })}`;
   if (isChinese && problem.kind === "certificate") return expiryOf(problem).detail;
@@ -100,30 +99,16 @@ function description(problem) {
   return (chinese ? interpolate(chinese, values(problem)) : english) + end + start;
 }
 
-/**
- * A synthetic problem for nodes that lack features of the coordinator's release. It is only informational, because
- * rolling upgrades take time.
- */
-function outdated() {
-  const nodes = live.cluster?.outdated;
-  return nodes ? [{ kind: "outdated", severity: "info", names: nodes.names, total: nodes.count }] : [];
-}
-
-/** The sentence about outdated nodes; empty if there are none. */
-export const outdatedText = () => outdated().map(description).join("");
-
 const identity = ({ kind, key, type, code, subject, batch, http_status: status }) =>
   [kind, key ?? type ?? code ?? subject, kind === "schedule" ? batch : status].join();
 
 /** The values for the placeholders in a problem's texts. */
 function values(problem) {
-  const { names = [], total = names.length, queue, batch, secrets = [] } = problem;
-  const first = names.slice(0, 3).join(", ");
+  const { total = 0, queue, batch, secrets = [] } = problem;
   return {
     ...problem,
     tasks: tasks(problem.tasks ?? 0),
     nodes: total === 1 ? t("one_node") : t("n_nodes", { n: count(total) }),
-    names: total > 3 ? t("and_more", { first, n: count(total - 3) }) : first,
     code: [problem.code, problem.http_status].filter(Boolean).join(" "),
     limit: limit(problem),
     tags: Object.entries(problem.tags ?? {}).map(pair => pair.join("=")).join(", "),
@@ -143,7 +128,6 @@ const batchLabel = ({ batch, name }) => t("see_batch", { name: name ?? shortID(b
 /** The `[path, label]` of a problem's link, if it has one. */
 function destination(problem) {
   const { kind, state, node, queue, batch } = problem;
-  if (kind === "outdated") return [path("nodes"), t("see_node")];
   if (state === "dead") return [`${path("nodes")}?state=dead`, t("see_node")];
   if (node) return [path("nodes", node), t("see_node")];
   // Other kinds link to the segment (the batch that stores the queue's tasks), whose page shows why tasks are queued.

@@ -25,10 +25,6 @@ export const problemTexts = {
   headline_silent: ["No task is finishing", "没有任务结束"],
   headline_unknown: ["{tasks} with an unknown outcome", "{tasks}结果不明"],
   headline_failed: ["Finished, but {tasks} failed", "已结束，但 {tasks}失败"],
-  problem_outdated: [
-    "{nodes} outdated, without some features of the coordinator's release: {names}",
-    "{nodes}版本较旧，缺少协调器版本的功能：{names}",
-  ],
   more_problems: ["Show {n} more", "显示另外 {n} 项"],
   because: [": {text}", "：{text}"],
   certificate_member: ["The certificate of {member}", "{member} 的证书"],

@@ -63,8 +63,6 @@ const texts = {
   ejected: ["ejected", "已摘除"],
   degraded: ["degraded", "降级"],
   impaired: ["impaired", "部分故障"],
-  outdated: ["outdated", "版本较旧"],
-  missing_features: ["Gets no tasks that need {features}", "不会收到需要以下功能的任务：{features}"],
   slow: ["slow", "缓慢"],
   draining: ["draining", "排空中"],
   suspect: ["suspect", "可疑"],

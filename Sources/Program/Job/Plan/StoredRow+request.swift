@@ -6,6 +6,6 @@ extension StoredRow {
   func describedRequest(in results: LineFile) -> JSONValue? {
     guard requestOffset >= 0 else { return nil }
     return (try? JSONValue.parse(LineFile.Reader(results).line(at: requestOffset))).map(
-      LegacyRequestDigests.withoutSettings)
+      Format2Digests.withoutSettings)
   }
 }

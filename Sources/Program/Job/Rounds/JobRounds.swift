@@ -39,9 +39,6 @@ struct JobRounds {
     try await backend.open(journal: store.journal(of: record))
   }
 
-  /// Whether the coordinator can change the settings of retried tasks. Releases that support key lookups can.
-  private func canAmend() async throws -> Bool { try await backend.lookUp(key: Self.uniqueID()) != .unsupported }
-
   // MARK: An earlier run's round
 
   /// Recovers the round that an earlier run left open. If that run ended during the submission, this finds the batch,
@@ -66,20 +63,6 @@ struct JobRounds {
       try foldMissing(round, into: &ledger, isDryRun: isDryRun)
     case .unused: ledger.closeRound()
     case .batch(let id): ledger.record.round?.batch = id
-    case .unsupported:
-      // The coordinator cannot look up the idempotency key, so repeat the same submission, which it deduplicates.
-      guard !isDryRun, input.requests == ledger.record.requests else {
-        throw JobError.refusal("the last run ended while it submitted its tasks; repeat that command unchanged")
-      }
-      let tasks: BatchRequest.Tasks =
-        if round.isCopied { .resendable(from: ledger.record.sourceRounds.last?.batch ?? "") } else {
-          .lines(try RoundBuilder(input: input, now: WallClock.now).lines(of: ledger))
-        }
-      let request = BatchRequest(tasks: tasks, key: round.key, isRetry: Self.isRetry(ledger))
-      do {
-        let id = try await backend.submit(request)
-        ledger.record.round?.batch = id
-      } catch let rejection as BatchRejection { throw rejection.cause }
     }
   }
 
@@ -158,8 +141,8 @@ struct JobRounds {
 
   /// Whether the open round's batch can continue unchanged. Normally that requires an equal fingerprint, a digest of
   /// all tasks and of the flags that select them.
-  func canResume(_ ledger: JobLedger) async throws -> Bool {
-    guard let round = ledger.record.round, let batch = round.batch, !round.isSuperseded else { return false }
+  func canResume(_ ledger: JobLedger) -> Bool {
+    guard let round = ledger.record.round, round.batch != nil, !round.isSuperseded else { return false }
     // An embedded batch with side effects is not resumed after a crash (it was not drained, that is, suspended with no
     // task in flight), because the node's log must first show which tasks were sent. Nor is it resumed if its requests
     // have idempotency keys, which may have expired since.
@@ -167,15 +150,7 @@ struct JobRounds {
     if round.fingerprint == input.fingerprint { return job.coordinator != nil || !needsReview }
     let isSameWork = input.requests == ledger.record.requests && job.first == nil
     // A job stored by an older release records neither when its `--at` was, nor which settings its running batch has.
-    if round.fingerprint == nil, isSameWork, job.coordinator != nil || job.start != nil { return true }
-    // The input has changed, so a new batch should replace this one. The exception is a running batch that may have
-    // added tasks, on a coordinator that is too old to retry them with new settings.
-    guard input.mayGrow, try await !backend.state(of: batch).hasEnded, try await !canAmend() else { return false }
-    guard isSameWork else {
-      throw JobError.refusal("the coordinator's release can resume this job only with the same input and credentials")
-    }
-    emit(.addedTasksKeepSettings)
-    return true
+    return round.fingerprint == nil && isSameWork && (job.coordinator != nil || job.start != nil)
   }
 
   /// Unpauses the open round's batch, with this run's rate or concurrency limit.
@@ -212,9 +187,8 @@ struct JobRounds {
     let isFirst = ledger.record.roundCount == 0
     let results = try store.results()
     try await openBackend(for: ledger.record)
-    let canAmend = ledger.record.sourceRounds.isEmpty ? true : try await canAmend()
     let request = try RoundBuilder(input: input, now: WallClock.now)
-      .open(in: &ledger, key: (isFirst ? job.batchKey : nil) ?? Self.uniqueID(), results: results, canAmend: canAmend)
+      .open(in: &ledger, key: (isFirst ? job.batchKey : nil) ?? Self.uniqueID(), results: results)
     if case .resendable = request.tasks { emit(.addedTasksKeepSettings) }
     if job.coordinator == nil, ledger.hasSideEffects {
       try LineFile(path: store.attempts(of: ledger.record), length: 0).truncate(to: 0)
@@ -247,8 +221,7 @@ struct JobRounds {
     // An error that may come from a proxy proves nothing. For the coordinator's own rejection, check that no batch has
     // the key. The user's own key is not checked, because it may belong to another batch.
     guard rejection.isExplicit, let key = request.key, key != job.batchKey else { return rejection.isExplicit }
-    let lookup = try? await backend.lookUp(key: key)
-    return lookup == .unused || lookup == .unsupported
+    return (try? await backend.lookUp(key: key)) == .unused
   }
 
   /// Records that the batch is suspended with no task in flight. If the embedded node's attempt log cannot be synced,

@@ -21,11 +21,8 @@ struct RoundBuilder {
   /// Opens the round in the ledger, and returns its request. The input's rows go first. Later rounds take the added
   /// tasks of one earlier batch at a time.
   ///
-  /// - Parameters:
-  ///   - key: the submission's idempotency key.
-  ///   - canAmend: false if the coordinator runs an older release that cannot change the settings of retried tasks.
-  func open(in ledger: inout JobLedger, key: String, results: LineFile, canAmend: Bool) throws(JobError) -> BatchRequest
-  {
+  /// - Parameter key: the submission's idempotency key.
+  func open(in ledger: inout JobLedger, key: String, results: LineFile) throws(JobError) -> BatchRequest {
     let sourceRounds = ledger.record.sourceRounds
     var due = ledger.rows.indices.filter { ledger.rows[$0].isDue(first: job.first) }
     var round = JobRecord.Round(
@@ -34,7 +31,7 @@ struct RoundBuilder {
     // release stored.
     let lacksIndexes = due.contains { ledger.rows[$0].flags[.added] && ledger.rows[$0].index < 0 }
     var request: BatchRequest
-    if let last = sourceRounds.last, !canAmend || lacksIndexes {
+    if let last = sourceRounds.last, lacksIndexes {
       // Individual tasks cannot be selected, so retry all of the last batch's failures that are safe to resend.
       try narrowToResendable(&due, in: &ledger)
       round.isCopied = true
@@ -87,7 +84,7 @@ struct RoundBuilder {
     return builder.links
   }
 
-  /// Restricts the round to what a coordinator of an older release can retry, which is all of a batch's failures that
+  /// Restricts the round to what can be retried without indexes, which is all of a batch's failures that
   /// are safe to resend, and no subset.
   private func narrowToResendable(_ due: inout [Int], in ledger: inout JobLedger) throws(JobError) {
     for number in due where ledger.rows[number].outcome == .invalid { ledger.rows[number].flags[.queued] = false }

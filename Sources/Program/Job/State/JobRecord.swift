@@ -88,7 +88,7 @@ struct JobRecord: Equatable, Sendable {
   /// The rounds whose batches the coordinator has lost. Each run looks for those batches again, in case they were
   /// restored.
   var missingRounds: [Round] = []
-  /// The settings that an older release included in some rows' request digests; nil until `LegacyRequestDigests` has
+  /// The settings that an older release included in some rows' request digests; nil until `Format2Digests` has
   /// looked for them.
   var digestedSettings: [JSONValue]? = []
 

@@ -14,8 +14,6 @@ import Loop
 /// Guarded by: the task that runs the job.
 final class JobStore {
   private static let format = 3
-  /// The format of an older release (commit 6bb1acf2), whose rows are shorter.
-  private static let shortRowFormat = 2
   /// The name prefixes of the files that this type manages. `prune` deletes no other files.
   private static let prefixes = ["job.json", "rows-", "results-", "attempts-", "received-", "journal-"]
   /// The number of rows that are read or written at once. They fit into one chunk of a `LineFile`.
@@ -69,53 +67,54 @@ final class JobStore {
   }
 
   /// The stored record, or nil if it is missing or unreadable. For a job that is about to be discarded.
-  func readableRecord() -> JobRecord? { (try? manifest()).flatMap { JobRecord($0) ?? LegacyJobState($0)?.record } }
+  func readableRecord() -> JobRecord? { (try? manifest()).flatMap { JobRecord($0) ?? Format1State($0)?.record } }
 
   /// Loads the ledger, and changes nothing on disk.
   ///
   /// - Parameter input: identifies the rows if an older release stored the job.
   func load(for input: JobInput) throws(JobError) -> JobLedger? {
     guard let json = try manifest() else { return nil }
-    if let legacy = LegacyJobState(json) {
-      resultsNumber = legacy.resultsNumber ?? 0
-      if legacy.resultsNumber != nil { openResults = try LineFile(path: resultsPath) }
-      return try legacy.ledger(for: input, results: openResults)
+    if let state = Format1State(json) {
+      resultsNumber = state.resultsNumber ?? 0
+      if state.resultsNumber != nil { openResults = try LineFile(path: resultsPath) }
+      return try state.ledger(for: input, results: openResults)
     }
-    let isShort = json["format"]?.int == Self.shortRowFormat
-    guard isShort || json["format"]?.int == Self.format, let record = JobRecord(json),
+    let isFormat2 = json["format"]?.int == Format2Rows.format
+    guard isFormat2 || json["format"]?.int == Self.format, let record = JobRecord(json),
       let sum = Digest(json: json["checksum"]),
-      let rows = json["rows"]?.integer(as: UInt32.self), let results = json["results"]?.int,
+      let rowsNumber = json["rows"]?.integer(as: UInt32.self), let results = json["results"]?.int,
       let bytes = json["results_bytes"]?.int
     else { throw corruption }
-    generation = Int(rows)
+    generation = Int(rowsNumber)
     checksum = sum
     resultsNumber = results
     resultsBytes = bytes
-    let ledger = JobLedger(record: record, rows: try readRows(areShort: isShort, spareCapacity: input.count))
-    neededFiles = isShort ? nil : files(of: record)
-    return ledger
+    let decode = { (words: StoredRow.Words) in StoredRow(words) }
+    let rows =
+      isFormat2
+      ? try readRows(spareCapacity: input.count, Format2Rows.row) : try readRows(spareCapacity: input.count, decode)
+    neededFiles = isFormat2 ? nil : files(of: record)
+    return JobLedger(record: record, rows: rows)
   }
 
   /// Reads the rows file and verifies its checksum.
   ///
   /// - Parameters:
-  ///   - areShort: whether the file has `shortRowFormat`.
   ///   - spareCapacity: capacity for new rows, which takes no memory until it is used.
-  private func readRows(areShort: Bool, spareCapacity: Int) throws(JobError) -> [StoredRow] {
+  ///   - decode: converts a row's stored form, and returns nil if that is invalid.
+  private func readRows<Words: BitwiseCopyable>(spareCapacity: Int, _ decode: (Words) -> StoredRow?) throws(JobError)
+    -> [StoredRow]
+  {
     let file = try LineFile(path: rowsPath)
-    let rowBytes = areShort ? MemoryLayout<SIMD8<UInt64>>.size : MemoryLayout<StoredRow.Words>.size
+    let rowBytes = MemoryLayout<Words>.size
     var rows = [StoredRow]()
     var sum = Digest()
     rows.reserveCapacity(file.byteCount / rowBytes + spareCapacity)
     for start in stride(from: 0, to: file.byteCount, by: Self.rowsPerPiece * rowBytes) {
       let piece = try LineFile.Reader(file, bytes: start..<start + Self.rowsPerPiece * rowBytes).nextPiece() ?? []
       for offset in stride(from: 0, through: piece.count - rowBytes, by: rowBytes) {
-        let row = piece.withUnsafeBytes {
-          areShort
-            ? StoredRow(legacy: $0.loadUnaligned(fromByteOffset: offset, as: SIMD8<UInt64>.self))
-            : StoredRow($0.loadUnaligned(fromByteOffset: offset, as: StoredRow.Words.self))
-        }
-        guard let row else { throw corruption }
+        let words = piece.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: offset, as: Words.self) }
+        guard let row = decode(words) else { throw corruption }
         rows.append(row)
       }
       sum = Self.checksum(of: piece, after: sum)

@@ -127,7 +127,7 @@ struct StoredRow: Equatable, Sendable {
 }
 
 extension StoredRow {
-  /// The on-disk form, in little-endian order. An older release (commit 6bb1acf2) stored only `head`, which is why the
+  /// The on-disk form, in little-endian order. Format 2 has only `head`, which is why the
   /// high byte of `flags` is in `tail`. Offsets are stored plus one, so that `absent` becomes zero.
   typealias Words = (head: SIMD8<UInt64>, tail: SIMD4<UInt64>)
 
@@ -160,14 +160,5 @@ extension StoredRow {
       idAndMetaHash: field(head[6], 32),
       keyedAt: field(head[7], 0), outcome: outcome, keyState: key, flags: flags,
       fetched: FetchPlan.ResponseParts(rawValue: field(head[7], 48)), idColumn: field(head[7], 56))
-  }
-
-  /// Reads a row of the older release, which did not store the idempotency key's state. That state is inferred from the
-  /// outcome.
-  init?(legacy head: SIMD8<UInt64>) {
-    self.init((head, .zero))
-    // A row that was sent with a key is in doubt if it may have taken effect without succeeding. Otherwise the API has
-    // sent a definite response.
-    if flags[.keyed], outcome != .pending { keyState = outcome != .ok && flags[.mayHaveActed] ? .inDoubt : .spent }
   }
 }

@@ -31,17 +31,21 @@ enum MissingTypes {
   }
 
   /// Prints each of `types` that no node supports, with the most similar supported name. If the cluster has no nodes,
-  /// prints how to start one.
+  /// prints how to start one, and if it cannot use them, why.
   ///
   /// - Parameter hasBatch: whether a batch has already been accepted and is waiting for these types.
   static func report(
     _ types: [String], _ client: ClusterClient, hasBatch: Bool = true, say: (String) -> Void = Terminal.say
   ) async {
     guard !types.isEmpty, let supportedTypes = await known(client) else { return }
-    if supportedTypes.isEmpty, let nodes = try? await client.fetchJSON("/nodes"),
-      let startCommand = ClusterHealth.firstNodeCommand(nodes, isSecured: client.hasCA)
-    {
-      return say("there is no node yet\(hasBatch ? ", and the batch waits" : ""): start one with `\(startCommand)`")
+    if supportedTypes.isEmpty, let nodes = try? await client.fetchJSON("/nodes") {
+      let wait = hasBatch ? ", and the batch waits" : ""
+      if let startCommand = ClusterHealth.firstNodeCommand(nodes, isSecured: client.hasCA) {
+        return say("there is no node yet\(wait): start one with `\(startCommand)`")
+      }
+      if let group = NodeGroup.withProblems(in: nodes).first, !group.isWarning {
+        return say(Table.printable("no node can run tasks\(wait). \(group.names): \(group.text)"))
+      }
     }
     let missing = types.prefix(maxReportedTypes).filter { !supportedTypes.contains($0) }
     for type in missing {

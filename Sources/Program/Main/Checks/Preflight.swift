@@ -1,4 +1,3 @@
-import Crawl
 import Fetch
 import JSON
 import Job
@@ -13,21 +12,17 @@ import Messages
 /// Guarded by: the loop's thread, on which the command runs.
 final class Preflight: @unchecked Sendable {
   /// Substrings for a quick filter. JSON text that contains none of them cannot fail a check, and is not parsed.
-  private static let markers = (WriteCollisions.markers + ["\"crawl\""]).map { Array($0.utf8) }
+  private static let markers = WriteCollisions.markers.map { Array($0.utf8) }
 
   private(set) var warnings = WarningCounts()
   private let request: RequestFlags
-  /// Nil if the command does not contact a cluster.
-  private let coordinator: CoordinatorFeatures?
+  private let isForCluster: Bool
   /// Detects write requests that would overwrite each other on the server.
   private var collisions: WriteCollisions
-  /// Whether any task so far is a logged-in crawl, which must not follow action links such as "delete".
-  private var skipsActionLinks = false
-  private var hasCheckedCoordinator = false
 
-  init(_ plan: SubmitPlan, idempotencyHeader: String? = nil, _ client: ClusterClient?) {
+  init(_ plan: SubmitPlan, idempotencyHeader: String? = nil, isForCluster: Bool) {
     request = plan.request
-    coordinator = client.map(CoordinatorFeatures.init)
+    self.isForCluster = isForCluster
     collisions = WriteCollisions(generatedHeader: idempotencyHeader, showsResponses: plan.output.namesResponseBody)
   }
 
@@ -53,14 +48,13 @@ final class Preflight: @unchecked Sendable {
     }
   }
 
-  /// Checks tasks for conflicting writes, and notes whether any is a logged-in crawl.
+  /// Checks tasks for conflicting writes.
   ///
   /// - Parameter text: one task or a batch document. Invalid JSON is skipped here, because the coordinator rejects it.
   func check(_ text: ArraySlice<UInt8>) throws(Failure) {
     guard Self.isRelevant(text), let value = try? JSONValue.parse(text) else { return }
     for task in value["tasks"]?.elements ?? [value] where FetchKind(task: task) == .http {
       guard let args = task["args"] else { continue }
-      skipsActionLinks = skipsActionLinks || CrawlCredentials.forbidActions(in: args)
       // A task's own arguments can also list checks to ignore.
       let ignored = args[CheckSet.argument].flatMap { try? CheckSet(parsing: Argument($0)) } ?? []
       for collision in collisions.add(args) {
@@ -70,53 +64,26 @@ final class Preflight: @unchecked Sendable {
   }
 
   /// Checks a chunk of NDJSON tasks that is about to be submitted.
-  func check(lines: [UInt8]) async throws(Failure) {
+  func check(lines: [UInt8]) throws(Failure) {
     guard Self.isRelevant(lines[...]) else { return }
     for line in lines.split(separator: 0x0a) { try check(line) }
-    try await checkCoordinator()
-  }
-
-  /// If the job has a logged-in crawl, checks once that the coordinator will not send the crawl to old nodes, which
-  /// would follow destructive links.
-  func checkCoordinator() async throws(Failure) {
-    // `exchange` sets the flag and returns its old value, so only the first call queries the coordinator.
-    guard skipsActionLinks, let coordinator, !exchange(&hasCheckedCoordinator, with: true),
-      try await !coordinator.routesLoggedInCrawls()
-    else { return }
-    let cause =
-      "the coordinator \(coordinator.url) may give this logged-in crawl to an old node, which follows links that "
-      + "DELETE DATA; upgrade the coordinator, or crawl without a cluster. It is safe only if every node is upgraded"
-    try report(CheckFailure([.oldCoordinator], cause))
-  }
-
-  /// Throws if the coordinator's message version is below `version`, because such a coordinator would send the tasks to
-  /// nodes that do not support `flag`.
-  func checkSupport(of flag: String, since version: Int) async throws(Failure) {
-    // If the protocol version cannot be read (nil), assume that the coordinator is recent enough.
-    guard let coordinator, try await coordinator.messageVersion() ?? .max < version else { return }
-    throw Failure(
-      "nothing was sent: the coordinator \(coordinator.url) is too old for \(flag); upgrade it, or omit --coordinator",
-      status: .usage)
   }
 
   /// Handles downloads that would be saved under the same path. Nodes with local stores cannot see each other's files,
   /// so each node could save a different file under that path. The task field `save.shared_names` prevents that by
-  /// giving such downloads distinct paths, but older coordinators and nodes reject the field. This method warns if a
-  /// conflict cannot be prevented.
+  /// giving such downloads distinct paths. This method warns if a conflict cannot be prevented.
   ///
   /// - Parameter hasEarlierRows: whether an earlier run of the job has already submitted input rows.
-  /// - Returns: whether the tasks need `save.shared_names` and the cluster supports it.
-  func check(_ names: DownloadNames, hasEarlierRows: Bool = false) async throws(Failure) -> Bool {
-    guard let coordinator else { return false }
-    func warn(of path: String, _ fix: String) {
-      self.warn("same_path", "nodes with local stores may each save a different file as \(path); \(fix)")
+  /// - Returns: whether the tasks need `save.shared_names`.
+  func check(_ names: DownloadNames, hasEarlierRows: Bool = false) -> Bool {
+    guard isForCluster else { return false }
+    if let path = names.conflictingPath {
+      warn(
+        "same_path",
+        "nodes with local stores may each save a different file as \(path); give each row a path of its own")
     }
-    if let path = names.conflictingPath { warn(of: path, "give each row a path of its own") }
     // Distinct paths are needed if downloads share a path, or could share one with the rows of an earlier run.
-    guard names.sharedPath != nil || hasEarlierRows && !names.stores.isEmpty else { return false }
-    guard let fix = try await coordinator.obstacleToSharedNames(in: names.stores) else { return true }
-    if let path = names.sharedPath { warn(of: path, "to prevent that, \(fix)") }
-    return false
+    return names.sharedPath != nil || hasEarlierRows && !names.stores.isEmpty
   }
 
   private static func isRelevant(_ text: ArraySlice<UInt8>) -> Bool {

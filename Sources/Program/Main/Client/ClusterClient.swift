@@ -131,14 +131,6 @@ struct ClusterClient: Sendable {
   /// The error for a response that lacks what a coordinator's has.
   var notACoordinator: Failure { failure(.notACoordinator(group.preferred)) }
 
-  /// Runs `body`, and explains the error of a coordinator that lacks the routes of `feature`.
-  func using<Value>(_ feature: String, _ body: () async throws(Failure) -> Value) async throws(Failure) -> Value {
-    do { return try await body() } catch {
-      guard error.code == "not_found" else { throw error }
-      throw Failure("\(base) runs an older release; upgrade it to use \(feature)")
-    }
-  }
-
   static func newIdempotencyKey() -> String { CoordinatorClient.newIdempotencyKey(prefix: "cli") }
 
   func request(

@@ -48,7 +48,7 @@ enum BackupCommand {
       } catch {
         if Task.isCancelled { throw Failure("interrupted; no backup was saved", status: .interrupted) }
         if error.code == "not_found" {
-          throw Failure("\(client.base) has no backups: it is a node, or a coordinator of an older release")
+          throw Failure("\(client.base) has no backups: it is not a coordinator")
         }
         guard error.code == incompleteDownloadCode else { throw error }
         guard attempt < maxAttempts, !file.isStandardOutput else {

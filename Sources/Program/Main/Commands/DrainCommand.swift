@@ -69,7 +69,7 @@ enum DrainCommand {
       if progress.lostBatchTasks == nil {
         Terminal.say(
           "ignareo drain: \(client.base) cannot tell whether tasks of batches were lost; that needs the address of "
-            + "an active coordinator newer than 0.5.0")
+            + "the active coordinator")
       }
       return .success
     }

@@ -136,8 +136,7 @@ enum NodesCommand {
       + (omitted == 0 ? "" : "; --state dead,left shows the \(Quantity.count(omitted)) not listed")
   }
 
-  /// Returns warning lines: one for unauthenticated (`open`) members, one per distinct problem, and one per group of
-  /// outdated members.
+  /// Returns warning lines: one for unauthenticated (`open`) members, and one per distinct problem.
   static func problems(_ response: JSONValue) -> [String] {
     let nodes = response["nodes"]?.elements ?? []
     let open = nodes.filter { $0["open"]?.bool == true && $0["state"]?.string == "alive" }.count
@@ -154,7 +153,6 @@ enum NodesCommand {
       problems.prefix(maxProblemsShown).map { "\($0.names): \($0.text)" }
       + (omittedMembers == 0
         ? [] : ["--json shows the problems of \(Quantity.counted(omittedMembers, "other member"))"])
-      + NodeGroup.outdated(in: response).map { "\($0.names): outdated; upgrade to run tasks that need \($0.text)" }
     return securityWarnings + lines.map { Table.printable("ignareo nodes: \($0)") }
   }
 
@@ -169,7 +167,6 @@ enum NodesCommand {
     if node["standby"]?.bool == true { words.append("standby") }
     if node["slow"]?.bool == true { words.append("slow") }
     if node["ejected"]?.bool == true { words.append("ejected") }
-    if node["missing_features"] != nil { words.append("outdated") }
     if node["draining"]?.bool == true { words.append("draining") }
     if node["open"]?.bool == true { words.append("open") }
     if [CertificateExpiry](ofMember: node).contains(where: { $0.time <= WallClock.now }) {

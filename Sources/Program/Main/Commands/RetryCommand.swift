@@ -136,15 +136,8 @@ struct RetryPlan: Sendable {
     var request = client.request("/batches/\(id)/retryable?\(query)")
     // Disable the timeout, because the coordinator has to read every result of the batch.
     request.timeout = nil
-    do throws(Failure) {
-      guard let warning = Self.warning(try await client.fetchJSON(request), errorsCommand: "errors \(id)") else {
-        return
-      }
-      Terminal.say(warning)
-    } catch {
-      guard error.code == "not_found" else { throw error }
-      Terminal.say("the coordinator's release cannot say how many of these tasks may have taken effect")
-    }
+    guard let warning = Self.warning(try await client.fetchJSON(request), errorsCommand: "errors \(id)") else { return }
+    Terminal.say(warning)
     if asksForConfirmation, !Self.isConfirmed("retry anyway?") { throw Failure("nothing was sent") }
   }
 

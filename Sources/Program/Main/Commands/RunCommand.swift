@@ -59,10 +59,8 @@ extension RunPlan {
         var plan = self
         var job = job
         if node == nil { job.coordinator = client.group.text }
-        let cluster = node == nil && !submit.source.isDryRun ? client : nil
-        let preflight = Preflight(submit, idempotencyHeader: job.idempotencyHeader, cluster)
-        // Check that the coordinator supports the most recently introduced feature that the job uses.
-        if let (name, version) = newestFeature { try await preflight.checkSupport(of: name, since: version) }
+        let preflight = Preflight(
+          submit, idempotencyHeader: job.idempotencyHeader, isForCluster: node == nil && !submit.source.isDryRun)
         // Until the login has run, use placeholder values for its secrets so that the tasks can be checked.
         if let login { plan.submit.options.secrets = try login.placeholderSecrets() }
         let reader = try await JobReader(input, job, plan.submit, cache, preflight, on: client.loop)

@@ -10,7 +10,7 @@ enum ScheduleCommand {
   ) { flags in
     try flags.expectOperands(atMost: 0)
     return try ClusterClient.show(flags, as: ScheduleText.table) { client in
-      try await client.using("schedules") { () throws(Failure) in try await client.fetchJSON("/schedules") }
+      try await client.fetchJSON("/schedules")
     }
   }
 
@@ -34,7 +34,7 @@ enum ScheduleCommand {
     let (method, body) = try request(flags)
     return try ClusterClient.show(flags, as: ScheduleText.details) { client in
       let request = body.map { client.request(path, method: method, json: $0) } ?? client.request(path, method: method)
-      let response = try await client.using("schedules") { () throws(Failure) in try await client.send(request) }
+      let response = try await client.send(request)
       return method == "DELETE" ? nil : try client.json(response)
     }
   }

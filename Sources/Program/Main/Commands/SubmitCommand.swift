@@ -54,7 +54,7 @@ extension Command {
     let input = try plan.source.input()
     if plan.source.isDryRun {
       return try ClusterClient.run(flags) { client in
-        try await DryRun(client, plan.submission(Preflight(plan, nil))).run(input)
+        try await DryRun(client, plan.submission(Preflight(plan, isForCluster: false))).run(input)
         return .success
       }
     }

@@ -77,10 +77,6 @@ enum CrawlFlags {
     try LinkCheckFlags.check(flags, start)
     let writesResults = !LinkCheckFlags.replacesResults(flags)
     var plan = try RunPlan(flags, submit(flags, start, arguments, isJob: writesResults), writesResults: writesResults)
-    if flags.has(.checkLinks) { plan.newestFeature = ("--check-links", MessageVersion.linkChecks) }
-    if start.isFile || flags.has(.maxPagesPerSite) {
-      plan.newestFeature = (start.isFile ? "a FILE of sites" : "--max-pages-per-site", MessageVersion.sites)
-    }
     if let preview = start.preview { plan.read(try site(preview, in: start.directory)) }
     plan.loginWarning = caution(for: plan, flags)
     guard !plan.submit.source.isDryRun else { return plan }

@@ -93,14 +93,13 @@ enum ClusterHealth {
       startCommand.map { .failed("nodes", "none is alive: batches wait", $0) }
       ?? Diagnosis.ok("nodes", "\(Quantity.counted(response["cluster"]?["alive"]?.int ?? 0, "node")) alive")
     let certificates = CertificateHealth.diagnoses(response["nodes"]?.elements ?? [], now: WallClock.now)
-    return [count] + problems.prefix(10) + releases(response) + certificates + (await otherProblems(client, response))
+    return [count] + problems.prefix(10) + certificates + (await otherProblems(client, response))
   }
 
-  /// Fetches and converts `GET /problems`. Coordinators up to release 0.6.0 lack that endpoint, so `not_found` is
-  /// ignored.
+  /// Fetches and converts `GET /problems`.
   private static func otherProblems(_ client: ClusterClient, _ nodes: JSONValue) async -> [Diagnosis] {
     do throws(Failure) { return otherProblems(try await client.poll("/problems"), nodes: nodes) } catch {
-      return error.code == "not_found" ? [] : [.advice("problem", "the list of problems was not read", error.text)]
+      return [.advice("problem", "the list of problems was not read", error.text)]
     }
   }
 
@@ -124,15 +123,6 @@ enum ClusterHealth {
     guard let omitted = response["omitted"]?.int, omitted > 0 else { return others }
     let more = "\(Quantity.count(omitted)) more are not listed"
     return others + [.advice("problem", more, "the metric ignareo_problems counts all by kind")]
-  }
-
-  /// - Parameter response: the body of `GET /nodes`.
-  static func releases(_ response: JSONValue) -> [Diagnosis] {
-    NodeGroup.outdated(in: response).map {
-      .advice(
-        "release", "\($0.names) \($0.members.count == 1 ? "is" : "are") outdated",
-        "upgrade to the coordinator's release, for tasks that need \($0.text)")
-    }
   }
 
   /// Returns the command line that starts the cluster's first node, or nil if a node is already alive. `response` is

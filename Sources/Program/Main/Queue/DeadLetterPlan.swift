@@ -32,20 +32,14 @@ struct DeadLetterPlan: Sendable {
   }
 
   func run(_ client: ClusterClient) async throws(Failure) {
-    do throws(Failure) {
-      switch action {
-      case .errors: try await listErrors(client)
-      case .retry:
-        try await confirmRetry(client)
-        try await remove(request("POST", "retry\(query)", client), counting: "retried", client)
-      case .discard:
-        try await confirmDiscard(client)
-        try await remove(request("DELETE", "errors\(query)", client), counting: "discarded", client)
-      }
-    } catch  where error.code == "not_found" {
-      throw Failure(
-        "\(client.base) runs an older release, which keeps no dead letters; upgrade it, or use `ignareo errors` and "
-          + "`ignareo retry` with the ID of a segment")
+    switch action {
+    case .errors: try await listErrors(client)
+    case .retry:
+      try await confirmRetry(client)
+      try await remove(request("POST", "retry\(query)", client), counting: "retried", client)
+    case .discard:
+      try await confirmDiscard(client)
+      try await remove(request("DELETE", "errors\(query)", client), counting: "discarded", client)
     }
   }
 

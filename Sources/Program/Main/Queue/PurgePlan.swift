@@ -37,10 +37,6 @@ struct PurgePlan: Sendable {
   private func purge(_ client: ClusterClient) async throws(Failure) -> JSONValue {
     var request = client.request("/queues/\(name)/tasks", method: "DELETE")
     request.timeout = nil
-    do throws(Failure) { return try await client.fetchJSONOnce(request) } catch
-      where error.code == "method_not_allowed"
-    {
-      throw Failure("\(client.base) runs an older release; upgrade it to purge a queue")
-    }
+    return try await client.fetchJSONOnce(request)
   }
 }

@@ -124,19 +124,17 @@ enum QueueAction: Sendable {
   /// - Returns: the queue's JSON status document, or nil if the subcommand has none to print.
   func run(on name: String, _ client: ClusterClient) async throws(Failure) -> JSONValue? {
     let path = "/queues/\(name)"
-    return try await client.using("queues") { () throws(Failure) in
-      switch self {
-      case .show: return try await client.fetchJSON(path)
-      case .create(let options): return try await client.fetchJSON(client.request(path, method: "PUT", json: options))
-      case .add(let plan): return try await plan.send(to: .queue(name), client)
-      case .change(let body): return try await change(path, body, client)
-      case .results(let options): try await QueueReader(of: name, options, client).run()
-      case .deadLetters(let plan): try await plan.run(client)
-      case .purge(let plan): try await plan.run(client)
-      case .drop: try await client.sendIgnoringResponse(path, method: "DELETE")
-      }
-      return nil
+    switch self {
+    case .show: return try await client.fetchJSON(path)
+    case .create(let options): return try await client.fetchJSON(client.request(path, method: "PUT", json: options))
+    case .add(let plan): return try await plan.send(to: .queue(name), client)
+    case .change(let body): return try await change(path, body, client)
+    case .results(let options): try await QueueReader(of: name, options, client).run()
+    case .deadLetters(let plan): try await plan.run(client)
+    case .purge(let plan): try await plan.run(client)
+    case .drop: try await client.sendIgnoringResponse(path, method: "DELETE")
     }
+    return nil
   }
 
   private func change(_ path: String, _ body: JSONValue, _ client: ClusterClient) async throws(Failure) -> JSONValue {

@@ -125,7 +125,17 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   }
 
   func lookUp(key: String) async throws -> KeyLookup {
-    try await interruption.allowed { [client] in try await CoordinatorFeatures(client).lookUp(key: key) }
+    let path = "/batches?limit=1&idempotency_key=\(PercentEncoding.encoded(key))"
+    let page: JSONValue
+    do { page = try await interruption.allowed { [client] in try await client.fetchJSON(path) } } catch {
+      guard (error as? Failure)?.code == "batch_gone" else { throw error }
+      return .gone
+    }
+    // If a proxy has dropped the parameter, the first batch is that of another job.
+    guard page["idempotency_key"] != nil else {
+      throw Failure("\(client.base) has ignored ?idempotency_key=, so this job cannot find its batch; check any proxy")
+    }
+    return page["batches"]?.elements?.first?["id"]?.string.map(KeyLookup.batch) ?? .unused
   }
 
   func submit(_ request: BatchRequest) async throws -> String {
@@ -169,7 +179,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       }
       // A link records which task of an earlier batch a new task retries. The links are appended to the upload.
       let linesWithLinks: LineFile?
-      do { linesWithLinks = try await RetryLookup(client: client).body(lines, request.links) } catch {
+      do { linesWithLinks = try RetryLookup.body(lines, request.links) } catch {
         throw BatchRejection(unsent: error)
       }
       var options = submit.options

@@ -50,10 +50,8 @@ struct JobReader {
     // A newline flushes the last line if it is unterminated.
     try add(lines: [0x0a])
     try finish()
-    try await preflight.checkCoordinator()
-    if cache != nil { try await preflight.checkSupport(of: "--cache", since: MessageVersion.cache) }
-    // Downloads that may get the same file name on different nodes are marked, if the cluster supports that.
-    tasks.marksSharedNames = try await preflight.check(tasks.downloadNames, hasEarlierRows: job.sendsOnlyNew)
+    // Downloads that may get the same file name on different nodes are marked.
+    tasks.marksSharedNames = preflight.check(tasks.downloadNames, hasEarlierRows: job.sendsOnlyNew)
     if let files = submit.request.files { try await digestUploads(in: files, on: loop) }
   }
 

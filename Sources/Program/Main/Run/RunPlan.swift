@@ -44,8 +44,6 @@ struct RunPlan: Sendable {
   /// The reports that the job prints when it ends.
   var reporters: [any JobReporter] = []
   var checksLinks = false
-  /// The newest crawl feature that the job uses, and the `MessageVersion` that the coordinator needs to support it.
-  var newestFeature: (name: String, version: Int)?
   /// False if a link check outputs only its findings, and no task results.
   let writesResults: Bool
 

@@ -113,9 +113,7 @@ struct SchedulePlan: Sendable {
   {
     let batch = options.applied(to: JSONValue(trusted: SampleTick.removed(from: document.bytes)))
     let request = client.request(path, method: "PUT", json: timing.setting("batch", to: batch))
-    let response = try await client.using("schedules") { () throws(Failure) in
-      try await client.send(request)
-    }
+    let response = try await client.send(request)
     // A run would wait for such a node, and block all later ones.
     let types = (batch["tasks"]?.elements ?? []).compactMap { ($0["task"] ?? batch["defaults"]?["task"])?.string }
     await MissingTypes.report(Set(types).sorted(), client, hasBatch: false)

@@ -56,7 +56,7 @@ final class DryRun: @unchecked Sendable {
     // A real upload does not inspect a compressed file, so the dry run skips this check too.
     var checksFlags = !source.isCompressed
     while let piece = try await source.nextLines() {
-      try await submission.preflight?.check(lines: piece)
+      try submission.preflight?.check(lines: piece)
       if exchange(&checksFlags, with: false), let task = submission.firstTask(in: piece),
         TaskCheck.validationError(of: task.bytes) == nil
       {

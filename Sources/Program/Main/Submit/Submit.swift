@@ -19,7 +19,7 @@ final class Submit: @unchecked Sendable {
     self.client = client
     self.input = input
     self.output = output
-    preflight = Preflight(plan, client)
+    preflight = Preflight(plan, isForCluster: true)
   }
 
   func run() async throws(Failure) -> ExitCode {

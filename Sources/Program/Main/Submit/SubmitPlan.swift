@@ -62,8 +62,7 @@ struct SubmitPlan: Sendable {
   func submission(_ preflight: Preflight) -> Submission {
     var options = options
     options.hostLimit = limit
-    // An older coordinator would ignore the secrets' header, and run the tasks with unfilled placeholders. It rejects
-    // `stop_after` as unknown.
+    // Stored idempotency keys hold a digest of the query with this value, so a rerun without it would be refused.
     if !secrets.isEmpty { options.stopAfter = options.stopAfter ?? 0 }
     return Submission(
       conversionOptions: source.conversionOptions, target: target, options: options, idempotencyKey: idempotencyKey,

@@ -48,7 +48,7 @@ final class Upload: @unchecked Sendable {
     do { document = try await source.document(batchName: submission.options.name) } catch { throw Failure(error) }
     if let document {
       if let gzip = document.gzip, schedule == nil { return try await send(document: gzip, isGzip: true) }
-      let marked = try await marker?.marking(document: document.body)
+      let marked = marker?.marking(document: document.body)
       return try await send(document: marked ?? document.body, isGzip: false)
     }
     let isGzip = source.isCompressed && schedule == nil
@@ -59,8 +59,8 @@ final class Upload: @unchecked Sendable {
       }
       // Compressed input is sent without inspection.
       guard let lines = piece, !isGzip else { return piece }
-      piece = try await marker?.marking(lines: lines)
-      try await preflight?.check(lines: piece ?? lines)
+      piece = marker?.marking(lines: lines)
+      try preflight?.check(lines: piece ?? lines)
       return piece ?? lines
     }
     return try await send(chunks, from: input.name, isGzip: isGzip, checksFirstTask: !isGzip)
@@ -83,7 +83,6 @@ final class Upload: @unchecked Sendable {
   /// Sends a JSON document that is entirely in memory.
   private func send(document: [UInt8], isGzip: Bool) async throws(Failure) -> Response {
     try submission.preflight?.check(document[...])
-    try await submission.preflight?.checkCoordinator()
     // The document has the name.
     var options = submission.options
     options.name = nil
@@ -134,7 +133,6 @@ final class Upload: @unchecked Sendable {
     let response: CoordinatorCall.Response
     do { response = try await upload.send(chunks) } catch {
       let failure = client.failure(error)
-      if let advice = CoordinatorFeatures(client).upgradeAdvice(for: failure) { throw Failure(advice) }
       // If no server has ever sent a valid response, the address is the likelier cause.
       let isInDoubt = failure.status == .unreachable && error.mayHaveArrived && error.advice != .checkAddress
       guard isInDoubt, submission.idempotencyKey == nil else { throw failure }

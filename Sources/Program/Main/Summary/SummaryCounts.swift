@@ -38,8 +38,7 @@ struct SummaryCounts {
       if remaining > 0 {
         errors.append(Group(code: code.string, count: remaining, example: Self.example(entry["example"])))
       }
-      // Older coordinators do not send `worth_retrying`, so all their errors count.
-      worthRetrying += entry["worth_retrying"]?.int ?? count
+      worthRetrying += entry["worth_retrying"]?.int ?? 0
       notRepeatable += entry["not_repeatable"]?.int ?? 0
     }
     // Most frequent first, then by code.

@@ -46,7 +46,7 @@ struct TopPage {
   /// Formats a problem. If one line would be truncated, the suggested fix (after the first sentence) moves to a second
   /// line.
   private static func lines(of problem: JSONValue, width: Int) -> [String] {
-    let message = problem["message"]?.string ?? kindAndFields(of: problem)
+    let message = problem["message"]?.string ?? ""
     let timeLeft = problem["ends_in_s"]?.double.map { ", about \(Quantity.span(seconds: $0)) left" } ?? ""
     let batch = problem["name"]?.string ?? problem["batch"]?.string
     // Name the batch only if the message does not.
@@ -54,16 +54,6 @@ struct TopPage {
     let line = "  " + message + suffix
     guard TextWidth.of(line) > width, let sentenceEnd = message.firstRange(of: ". ") else { return [line] }
     return ["  " + message[..<sentenceEnd.lowerBound] + suffix, "    " + message[sentenceEnd.upperBound...]]
-  }
-
-  /// A fallback description, because coordinators up to version 0.6.0 send no message.
-  private static func kindAndFields(of problem: JSONValue) -> String {
-    let common = ["kind", "tasks", "since", "ends_in_s", "batch", "name"]
-    let fields = (problem.members ?? []).filter { !common.contains($0.key.string) }.map {
-      "\($0.key.string)=\($0.value.string ?? String(decoding: $0.value.bytes, as: UTF8.self))"
-    }
-    let tasks = Quantity.counted(problem["tasks"]?.int ?? 0, "task")
-    return (["\(tasks): \(problem["kind"]?.string ?? "?")"] + fields).joined(separator: ", ")
   }
 
   // MARK: Totals

@@ -24,16 +24,12 @@ package enum Check: String, CaseIterable, Sendable {
   case sharedIdempotencyKey = "shared_idempotency_key"
   /// A file would be sent with a `{{column}}` placeholder that was not replaced with a value from the input row.
   case unfilledPlaceholder = "unfilled_placeholder"
-  /// The coordinator is an old release that may send a crawl with credentials to an old node. Such a node follows links
-  /// that trigger an action, such as deleting data.
-  case oldCoordinator = "old_coordinator"
   /// The site rejected the login that `--login` submitted.
   case loginForm = "login_form"
 
-  /// The checks that the CLI runs itself, before it submits a job. Nodes never run them, so the user can ignore them
-  /// even if the nodes are too old to support the `ignore_checks` task argument.
+  /// The checks that the CLI runs itself, before it submits a job. Nodes never run them.
   package static let preflight = CheckSet(of: [
-    .sharedUploadURL, .sharedIdempotencyKey, .unfilledPlaceholder, .oldCoordinator, .loginForm,
+    .sharedUploadURL, .sharedIdempotencyKey, .unfilledPlaceholder, .loginForm,
   ])
   package static let names = allCases.map(\.rawValue)
 }

@@ -31,8 +31,8 @@ package struct ClaimRecord: Sendable, Equatable {
     }
     self.revision = revision
     isHolderAlive = value["active"]?.bool ?? false
-    holder = value["epoch"]?.int.map {
-      ClaimHolder(epoch: $0, token: value["term"]?.string.flatMap { UInt64($0, radix: 16) })
+    if let epoch = value["epoch"]?.int, let token = value["term"]?.string.flatMap({ UInt64($0, radix: 16) }) {
+      holder = ClaimHolder(epoch: epoch, token: token)
     }
     var lengths: [UUIDv7: Int] = [:]
     value["durable_bytes"]?.forEachMember { key, length in
@@ -45,7 +45,7 @@ package struct ClaimRecord: Sendable, Equatable {
     var writer = JSONWriter()
     writer.object { object in
       object.member("epoch", ifPresent: holder?.epoch)
-      object.member("term", ifPresent: holder?.token.map { String($0, radix: 16) })
+      object.member("term", ifPresent: holder.map { String($0.token, radix: 16) })
       object.member("revision", revision)
       object.member("active", isHolderAlive)
       object.object("durable_bytes") { lengths in

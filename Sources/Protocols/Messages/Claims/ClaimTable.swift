@@ -100,10 +100,9 @@ package struct ClaimTable: Sendable {
   }
 
   /// Returns whether `sender` is the holder's process. A process keeps its token (a per-process ID) when it raises its
-  /// epoch, so its earlier requests still match. Older releases send no token and are compared by epoch.
+  /// epoch, so its earlier requests still match.
   private static func isSameProcess(_ holder: ClaimHolder, _ sender: ShardSender) -> Bool {
-    guard let token = holder.token, sender.token != nil else { return holder.epoch == sender.epoch }
-    return token == sender.token
+    holder.token == sender.token
   }
 
   private mutating func evictOldest(except live: Set<String>) {

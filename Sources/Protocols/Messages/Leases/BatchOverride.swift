@@ -9,13 +9,6 @@ import JSON
 package struct BatchOverride: Equatable, Sendable {
   private static let linePrefix = Array(#"{"override":"#.utf8)
 
-  /// An override that changes nothing and serves as a version check. A shard that relies on the node to enforce rate
-  /// limits starts with this line if it has no other override.
-  ///
-  /// The node may have been downgraded to a release that does not enforce limits, before the coordinator has noticed.
-  /// That release does not know `override` lines, so it rejects the shard instead of running the tasks without limits.
-  package static let unchanged = BatchOverride(batch: "", revision: 0)
-
   /// The ID of the batch.
   package var batch: String
   /// The version of the override. Within one coordinator epoch (generation), the highest revision wins.

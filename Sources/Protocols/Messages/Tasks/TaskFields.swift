@@ -48,14 +48,10 @@ package struct TaskFields: Sendable {
   package private(set) var meta: JSONValue?
   /// The deduplication key. A batch accepts only the first task with this key.
   package private(set) var once: OnceKey?
-  /// Whether the task has members that the coordinator must remove before it sends the task to a node, because an older
-  /// node might reject them. These are the fields that only the coordinator uses, and certain null members; see
-  /// `parseMember`.
+  /// Whether the task has fields that only the coordinator uses, which it removes before it sends the task to a node.
   package private(set) var hasCoordinatorFields = false
   /// The first error that `parseMember` found.
   package private(set) var error: TaskSpecError?
-  /// Whether a null member has been parsed.
-  private var hasNull = false
 
   /// Creates an empty value, for a caller that parses the object itself and passes each member to `parseMember`.
   package init(for role: ParsingRole) { self.role = role }
@@ -83,11 +79,8 @@ package struct TaskFields: Sendable {
       return error = TaskSpecError(
         at: JSONPointer(tokens: [field.rawValue]), "\(field.rawValue) appears twice; specify it once")
     }
-    // Null members can need removal too. An older node rejects `start_at` even if it is null. It also rejects a
-    // duplicate field whose first occurrence is null. `has` cannot detect such a duplicate, so any member after a null
-    // member is assumed to be one.
-    if field.isForCoordinator || hasNull || field == .startAt && value.isNull { hasCoordinatorFields = true }
-    guard !value.isNull || field == .args else { return hasNull = true }
+    if field.isForCoordinator { hasCoordinatorFields = true }
+    guard !value.isNull || field == .args else { return }
     do { try read(field, value) } catch { self.error = error }
   }
 

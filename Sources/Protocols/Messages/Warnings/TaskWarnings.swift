@@ -55,7 +55,7 @@ package struct TaskWarnings: Equatable, Sendable {
   }
 
   package struct Warning: Equatable, Sendable {
-    /// The warning code. It is a string because a newer node may send codes that `Code` does not define.
+    /// The warning code. It is a string because stored results may have codes that `Code` does not define.
     package let code: String
     /// The warning text. Every client that reads the batch sees it, so it must not contain credentials.
     package let message: String

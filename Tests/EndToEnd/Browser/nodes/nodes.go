@@ -25,10 +25,23 @@ func (delegate) GetBroadcasts(int, int) [][]byte { return nil }
 func (delegate) LocalState(bool) []byte          { return nil }
 func (delegate) MergeRemoteState([]byte, bool)   {}
 
+// Every claim succeeds, and a poll for leases stays open.
 func status(answer http.ResponseWriter, request *http.Request) {
+	switch request.Method + " " + request.URL.Path {
+	case "GET /claims":
+		fmt.Fprint(answer, `{"revision":0}`)
+		return
+	case "POST /claims":
+		answer.WriteHeader(http.StatusNoContent)
+		return
+	case "POST /leases":
+		io.Copy(io.Discard, request.Body)
+		<-request.Context().Done()
+		return
+	}
 	running := (time.Now().UnixNano()/1e6 + int64(len(request.RemoteAddr))*37) / 10 % 100
 	fmt.Fprintf(answer, `{"capacity":100,"running":%d,"queued":0,"done":1000,"failed":3,"rate_per_s":%d,`+
-		`"loop_lag_ms":0.2,"slow":false,"draining":false,"task_types":["echo","flow","http","sleep"],`+
+		`"loop_lag_ms":0.2,"slow":false,"draining":false,"messages":19,"task_types":["echo","flow","http","sleep"],`+
 		`"resources":{"cpu":%.2f,"cpu_limit":2,"memory_bytes":%d,"memory_limit_bytes":8000000000,`+
 		`"stores":{"files":{"free_bytes":41234567168,"total_bytes":107374182400}}}}`,
 		running, running*12, float64(running)/70, (40+running)*1e6)

@@ -19,6 +19,7 @@ extension TestCoordinator {
 
   /// Sets the clock, and waits until each due run has started or was refused.
   func advance(to time: String) async throws {
+    try await awaitClaims()
     try setClock(time)
     let starter = service.starter
     starter.check()

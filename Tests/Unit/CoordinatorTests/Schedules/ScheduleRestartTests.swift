@@ -19,8 +19,9 @@ import Testing
   private static func findNewerData(_ fencing: Fencing) {
     var record = ClaimRecord()
     record.holder = ClaimHolder(epoch: fencing.sender.epoch - 1, token: 7)
-    fencing.feed(.nodeSeen("late", supportsClaims: true, process: 1))
-    fencing.feed(.inspected("late", request: 1, record))
+    fencing.feed(.nodeSeen("late", process: 1))
+    // The first two requests have inspected and claimed the other node.
+    fencing.feed(.inspected("late", request: 3, record))
   }
 
   /// Runs `scenario` after `setUp`, and returns what `inspect` finds in each state that a crash in it could leave.
@@ -155,7 +156,7 @@ import Testing
     try await TestCoordinator.run(in: directory.path) { coordinator in
       let service = coordinator.service
       try coordinator.node("n1", types: [])
-      try await coordinator.until { service.fencing.standing == .active }
+      try await coordinator.awaitClaims()
       let old = try #require(service.schedules["s"])
       let now = Timestamp(milliseconds: old.batch.createdAt.milliseconds + 60_000)
       var isDone = false

@@ -69,7 +69,11 @@ struct LeaseProtocolTests {
     world.stop(dead)
     world.startNode("new", at: dead.authority)
     var sessions: Set<Int> = []
-    world.onPoll = { sessions.insert($0.message.session) }
+    var polledNames: Set<String> = []
+    world.onPoll = {
+      sessions.insert($0.message.session)
+      polledNames.insert($0.node)
+    }
     for _ in 0..<20 {
       // Gossip is slow to notice the death, and the new process responds to load polls for both names.
       world.feed(world.coordinator, .nodeSeen(dead.name, at: dead.authority, supportsLeases: true))
@@ -77,7 +81,7 @@ struct LeaseProtocolTests {
       world.run(for: 0.5)
     }
     #expect(sessions.count <= 4 && world.nodes[0].queuedTasks == 0)
-    #expect(world.coordinator.machine.enforcesLimits("new"))
+    #expect(polledNames.contains("new"))
   }
 
   @Test func nodeAtTheAddressOfADeadOneIsPolledAtOnceAndByItsOwnName() {

@@ -12,7 +12,7 @@ struct StartReportTests {
   private func reported(isUrgent: Bool = false) -> StartReportMachine {
     var machine = StartReportMachine()
     machine.isUrgent = isUrgent
-    #expect(machine.begin(acknowledges: true, isPickedUp: true, at: .zero) == .zero)
+    #expect(machine.begin(isPickedUp: true, at: .zero) == .zero)
     #expect(machine.wake(at: .zero) == true)
     #expect(machine.report(of: held)?.map(\.index) == [9, 3, 7])
     #expect(machine.conclude(held, .sent, at: .zero) == time(500))
@@ -21,20 +21,12 @@ struct StartReportTests {
 
   @Test func shardIsAcknowledgedOnceItsTasksArePickedUp() {
     var machine = StartReportMachine()
-    #expect(machine.begin(acknowledges: true, isPickedUp: false, at: .zero) == time(500))
+    #expect(machine.begin(isPickedUp: false, at: .zero) == time(500))
     #expect(machine.tasksProgressed(at: time(2)) == time(2))
     #expect(machine.wake(at: time(2)) == true)
     #expect(machine.report(of: []) == [])
     #expect(machine.conclude([], .sent, at: time(2)) == nil)
     #expect(machine.wake(at: time(500)) == false)
-  }
-
-  @Test func olderCoordinatorGetsAReportOnlyIfTasksWait() {
-    var machine = StartReportMachine()
-    #expect(machine.begin(acknowledges: false, isPickedUp: true, at: .zero) == time(100))
-    #expect(machine.tasksProgressed(at: time(2)) == nil)
-    #expect(machine.report(of: []) == nil)
-    #expect(machine.report(of: held) != nil)
   }
 
   @Test func onlyChangesThatResultsDoNotShowAreReported() {
@@ -61,7 +53,7 @@ struct StartReportTests {
 
   @Test func coordinatorThatAttachesGetsTheWholeReport() {
     var machine = reported()
-    #expect(machine.begin(acknowledges: true, isPickedUp: true, at: time(50)) == time(50))
+    #expect(machine.begin(isPickedUp: true, at: time(50)) == time(50))
     #expect(machine.report(of: held)?.count == 3)
   }
 }

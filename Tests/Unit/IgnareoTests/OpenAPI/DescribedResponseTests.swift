@@ -58,10 +58,10 @@ struct DescribedResponseTests {
       }
       try await ask("GET", "/tasks?state=odd", is: 400)
       let poll = #"{"session":7,"received":0,"offset":0,"stamp":0}"#
-      try await ask("POST", "/leases?coordinator=l&epoch=2", poll, is: 200)
-      try await ask("POST", "/leases?coordinator=l&epoch=1", poll, is: 409)
-      try await ask("PATCH", "/shards?coordinator=l&epoch=2", is: 204)
-      try await ask("PATCH", "/shards?coordinator=l&epoch=1", is: 409)
+      try await ask("POST", "/leases?coordinator=l&epoch=2&term=2", poll, is: 200)
+      try await ask("POST", "/leases?coordinator=l&epoch=1&term=1", poll, is: 409)
+      try await ask("PATCH", "/shards?coordinator=l&epoch=2&term=2", is: 204)
+      try await ask("PATCH", "/shards?coordinator=l&epoch=1&term=1", is: 409)
       for method in ["GET", "PUT"] { try await ask(method, "/code/\(Digest.sha256([]))", is: 404) }
       try await ask("GET", "/claims?coordinator=l", is: 200)
       try await ask("POST", "/claims?coordinator=l&epoch=3&term=a&revision=0", is: 409)
@@ -71,7 +71,7 @@ struct DescribedResponseTests {
       try await ask("POST", "/leases", poll, type: "text/plain", is: 415)
       try await ask("POST", "/login", String(repeating: "x", count: 5_000), type: "text/plain", is: 413)
       try await ask("GET", "/socket", is: 426)
-      let shard = "/shards?id=\(Self.unknownID)"
+      let shard = "/shards?messages=19&id=\(Self.unknownID)"
       try await ask("POST", shard + "&epoch=x", "", type: ndjson, is: 400)
       try await ask("POST", shard, large, type: ndjson, is: 413)
       try await ask("POST", shard, "x", type: "text/plain", is: 415)

@@ -135,11 +135,8 @@ private final class PermitBench: @unchecked Sendable {
       for permit in 1...5 { try bench.ask(permit) }
       try bench.ask(6, limit: #"{"rate":1}"#)
       try bench.send(#"{"permit":7,"id":"1"}"#)
-      bench.context = GateContext(
-        task: bench.context.task, policy: ShardPolicy(gate: bench.context.gate, enforcesLimits: false))
-      try bench.ask(8)
       #expect(reason(5).contains("4 permits") && reason(6).contains("rate_per_s"))
-      #expect(bench.replies[7] == .batch("b") && reason(8).contains("coordinator is too old"))
+      #expect(bench.replies[7] == .batch("b"))
     }
   }
 

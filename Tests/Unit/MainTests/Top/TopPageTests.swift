@@ -41,15 +41,15 @@ import Testing
     #expect(lines[7].hasPrefix("BATCH  NAME    STATE    DONE") && lines[8].contains("46%") && lines.count == 10)
   }
 
-  @Test("a problem from an older coordinator is shown by kind and fields, and a long problem list is shortened")
+  @Test("a long problem list is shortened")
   func problems() throws {
-    let old = #"{"kind":"task_type","tasks":2,"since":"…","ends_in_s":null,"type":"render"}"#
-    let new = #"{"kind":"paused","tasks":1,"name":"orders","message":"queue orders is paused"}"#
-    let list = ([old] + Array(repeating: new, count: 9)).joined(separator: ",")
+    let first = #"{"kind":"task_type","tasks":2,"message":"no node has render"}"#
+    let other = #"{"kind":"paused","tasks":1,"name":"orders","message":"queue orders is paused"}"#
+    let list = ([first] + Array(repeating: other, count: 9)).joined(separator: ",")
     let picture = try Self.picture(Self.frame, #"{"problems":[\#(list)],"problems_omitted":90}"#)
     #expect(
       Array(TopPage(snapshot: picture).lines(height: 24).prefix(7)) == [
-        "● 100 things to look at, with 11 tasks  (c1)", "  2 tasks: task_type, type=render", "  queue orders is paused",
+        "● 100 things to look at, with 11 tasks  (c1)", "  no node has render", "  queue orders is paused",
         "  queue orders is paused", "  queue orders is paused", "  and 96 more; see `ignareo doctor`", "",
       ])
   }

@@ -50,7 +50,9 @@ package struct BatchProgress: Sendable, Equatable {
     let unserved = batch.types.filter { $0.waiting > 0 }.compactMap { use in
       WaitingReason(ofType: use.type, nodes).map { (use: use, reason: $0) }
     }
-    missingTaskTypes = unserved.filter { $0.reason == .taskType }.map { nodes[$0.use.type].constraint.type }
+    // A type appears once for each set of tags that its tasks need.
+    missingTaskTypes = Set(unserved.filter { $0.reason == .taskType }.map { nodes[$0.use.type].constraint.type })
+      .sorted()
     guard explainsWaiting else { return }
     missingFeature =
       unserved.filter { $0.reason == .tags }.flatMap { nodes[$0.use.type].constraint.tags }

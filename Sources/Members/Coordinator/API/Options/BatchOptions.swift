@@ -7,8 +7,7 @@ import Net
 /// The options of a request that creates a batch, or adds to one. The client encodes them, and the coordinator decodes
 /// them from the query and the headers, and then from a JSON body, which overrules both. `all` declares each option.
 ///
-/// The client sends no default values, because an older coordinator refuses a parameter that it does not know, and
-/// because the stored digest of an idempotency key covers the query.
+/// The client sends no default values, because the stored digest of an idempotency key covers the query.
 package struct BatchOptions: Sendable {
   /// The kinds of request that have options.
   enum Request: CaseIterable {
@@ -27,7 +26,7 @@ package struct BatchOptions: Sendable {
   package var isOpen = false
   package var name: String?
   /// The name of a batch that has no other. Unlike `name`, it may change when a request is repeated with its
-  /// idempotency key, and an older coordinator ignores it.
+  /// idempotency key.
   package var defaultName: String?
   var callbackURL: String?
   /// The name of the pool that receives the values of the batch's results.

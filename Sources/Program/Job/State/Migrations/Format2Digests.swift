@@ -6,7 +6,7 @@ import JSON
 ///
 /// The digests in the ledger (the job's stored state) stay as they are, because idempotency keys derive from them. The
 /// input's rows adopt them instead. A row is described if the text of its request is stored too.
-enum LegacyRequestDigests {
+enum Format2Digests {
   private static let names = ["follow_redirects", "max_redirects"]
   /// The maximum number of combinations of these settings, each of which is tried on every new row. Rows with further
   /// combinations match only if their settings are unchanged.

@@ -5,7 +5,7 @@ import JSON
 /// Reads a job's state directory as an older release wrote it (commit bcc77c34, format 1), and converts it to a
 /// `JobLedger`. That format has one digest for all tasks, so its rows can be identified only by an input that begins
 /// with the same tasks. A round is one batch of the job.
-struct LegacyJobState {
+struct Format1State {
   private(set) var record: JobRecord
   /// The number in the name of the results file, which has one result for each task; nil during the first round.
   let resultsNumber: Int?
