@@ -21,7 +21,8 @@ metadata:
 spec:
   serviceName: coordinator
   replicas: 2
-  # Neither waits for the other to start. An update still replaces one at a time.
+  # Neither waits for the other to start. An update still replaces one at a time, which suits new settings. For a new
+  # release, follow "Upgrade" in docs/guides/operating.md.
   podManagementPolicy: Parallel
   # Time for a new standby to fill its cache before an update stops the other; raise it for a large journal.
   minReadySeconds: 30

@@ -59,7 +59,7 @@ class Gossip:
         self.datagrams.close()
 
     def state(self, name: str, http: str) -> dict[str, object]:
-        meta = {"ignareo": "0.5.0", "role": "node", "http": http, "started": 1767225600000000}
+        meta = {"ignareo": "0.8.0", "role": "node", "http": http, "started": 1767225600000000}
         return {
             "Addr": socket.inet_aton(HOST),
             "Incarnation": 1,

@@ -116,7 +116,8 @@ import Testing
         try await engine.until { acknowledged.count > round }
         // The owner's commits keep renewing the lease, so the test expires it by force instead of waiting.
         try await new.database.run(
-          PostgresStatement("UPDATE ignareo_journals SET token = 'usurper', expires = '-infinity', address = 'new'"))
+          PostgresStatement(
+            "UPDATE ignareo_journals SET token = 'usurper', lease_expires = '-infinity', address = 'new'"))
         let successor = try await new.win()
         try await engine.until { old.deposedReason != nil }
         #expect(old.deposedReason?.contains("has taken over") == true && engine.engine.failure != nil)

@@ -91,7 +91,8 @@ def test_a_proxy_that_hides_the_nodes_fails_no_job(fleet, site):
     file = write("job.json", [json.dumps({"tasks": tasks})])
     done = ignareo("submit", file, "--detach", "--coordinator", Site(forward).url, *SAVE)
     assert done.returncode == 0, done.stderr
-    assert "let this client read /nodes" in done.stderr
+    done = results(fleet.call(f"/batches/{done.stdout.strip()}/results?follow=true")[1])
+    assert len({result["value"]["path"] for result in done}) == len(NODES)
     site.wait_for(len(tasks))
 
 

@@ -1,6 +1,7 @@
 """A node with another protocol number: a real member, whose HTTP address leads to a mock."""
 
 import json
+import pathlib
 
 from harness import Site, ignareo, results, until
 
@@ -32,3 +33,12 @@ def test_a_node_of_another_release_is_absent_and_named(cluster):
     done = results(members.call(f"/batches/{batch}/results?follow=true")[1])
     assert [(result["status"], result["node"]) for result in done] == [("ok", "same")]
     assert set(mock.paths()) == {"/status"}
+
+
+def test_a_start_that_fails_leaves_the_directory_to_the_previous_release():
+    stored = pathlib.Path("old/format")
+    stored.parent.mkdir()
+    stored.write_text("ignareo journal 1\n")
+    taken = Site().url.removeprefix("http://")
+    start = ignareo("coordinator", "--data", "old", "--http", taken, "--gossip", "127.0.0.1:0")
+    assert (start.returncode != 0, stored.read_text()) == (True, "ignareo journal 1\n"), start.stderr

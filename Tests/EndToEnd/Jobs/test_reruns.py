@@ -451,10 +451,12 @@ def test_an_invalid_row_does_not_block_a_later_round():
 def test_a_proxys_error_does_not_prove_that_a_submission_failed():
     proxy = Site(lambda request: (200, {"batches": []}) if request.method == "GET" else 524)
     command = Shop().job("a", "--coordinator", proxy.url)
-    for _ in range(2):
-        assert ignareo(*command).returncode != 0
-    keys = [request.headers["idempotency-key"] for request in proxy.requests if request.method == "POST"]
-    assert (len(keys), len(set(keys))) == (2, 1)
+    assert ignareo(*command).returncode != 0
+    # The rerun looks for that submission, and a list that ignores the key proves nothing either.
+    rerun = ignareo(*command)
+    assert (rerun.returncode, "has ignored ?idempotency_key=" in rerun.stderr) == (1, True), rerun.stderr
+    [key] = [request.headers["idempotency-key"] for request in proxy.requests if request.method == "POST"]
+    assert proxy.paths()[-1].endswith(f"idempotency_key={key}")
 
 
 def test_a_deleted_batch_costs_only_its_own_results(cluster):

@@ -14,8 +14,7 @@ package struct QueueMembership: Sendable, Equatable {
   package let optionsDigest: String
   /// Segments are numbered from 1.
   package var number = 1
-  /// Whether the segment is for ordinary or delayed tasks. Older releases ignore this field, and keep only the
-  /// highest-numbered segment open.
+  /// Whether the segment is for ordinary or delayed tasks.
   package var kind = SegmentKind.ordinary
   /// The number of the segment whose settings this segment inherits. Nil, as in journals of older releases, means the
   /// previous segment.

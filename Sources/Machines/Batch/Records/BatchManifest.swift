@@ -55,8 +55,8 @@ package struct BatchManifest: Sendable, Equatable {
   package var resultsTo: NamedPool?
   /// Nil unless the batch is a segment of a queue (a queue is a chain of open batches).
   package var queue: QueueMembership?
-  /// For a batch that only stores the definition of a schedule, that definition as JSON. To older releases, it is an
-  /// empty open batch.
+  /// For a batch that only stores the definition of a schedule, that definition as JSON. Otherwise it is an empty open
+  /// batch.
   package var schedule: [UInt8]?
   /// The idempotency key of the request that added the latest group of tasks, if the request had one. Repeating that
   /// request adds nothing.

@@ -43,15 +43,13 @@ package enum JournalRecord: Sendable {
   /// A failed attempt that did not end its task. `attempts` is the number of attempts counted against the task so far.
   case attempt(index: Int, attempts: UInt16, detail: ArraySlice<UInt8>)
   /// These non-repeatable tasks are about to be sent to a node, and may have side effects from this point on. `history`
-  /// is the ID of the node's `ShardHistory` (its record of accepted shards), if it has one. Older releases ignore
-  /// `history`.
+  /// is the ID of the node's `ShardHistory` (its record of accepted shards), if it has one.
   case sent(shard: UUIDv7, node: String, indexes: [UInt32], history: UInt64? = nil)
   /// These tasks were recorded as `sent`, but certainly did not run.
   case returned(indexes: [UInt32])
   /// The submitter cancelled the batch.
   case cancelled
-  /// The batch was paused (true) or resumed (false). Only a pause by the coordinator itself has a reason. Releases up
-  /// to 0.6.0 ignore the reason.
+  /// The batch was paused (true) or resumed (false). Only a pause by the coordinator itself has a reason.
   case suspended(Bool, reason: String? = nil)
   /// The submitter changed the batch's settings. The payload is a `BatchChange` as JSON.
   case changed(ArraySlice<UInt8>)
@@ -59,7 +57,7 @@ package enum JournalRecord: Sendable {
   /// The task's target requested a pause with `Retry-After`. `until` is in milliseconds since 1970.
   case paused(index: UInt32, until: Int64)
   /// The task's rate limit has a long interval, and allows the next start at `until`. This record is encoded as
-  /// `paused` followed by the interval in milliseconds, so older releases read it as a pause.
+  /// `paused` followed by the interval in milliseconds.
   case paced(index: UInt32, until: Int64, interval: UInt32)
   /// The batch has ended. The payload is its manifest and final statistics, as JSON.
   case ended(ArraySlice<UInt8>)

@@ -19,7 +19,7 @@ package struct StoredPauses: Sendable, Equatable {
   /// Once there are twice this many pauses, only this many are retained: those that end last. The same applies to
   /// paces.
   private static let retainedKeyCount = 1_000
-  /// The JSON member that holds the paces. Older releases skip it, because its name is not a hexadecimal key.
+  /// The JSON member that holds the paces. Its name cannot be mistaken for a hexadecimal key.
   private static let pacesName = "paces"
 
   package init() {}

@@ -14,10 +14,9 @@ package struct BatchChange: Sendable, Equatable {
   package var limits: [String: TaskLimit] = [:]
   /// The batch pauses after this many consecutive responses that deny access. 0 disables the pause.
   package var stopAfter: Int?
-  /// Set if another coordinator may already have run some of the batch's tasks. This appears only in the journal, where
-  /// older releases ignore it like any unknown JSON member.
+  /// Set if another coordinator may already have run some of the batch's tasks. This appears only in the journal.
   package var doubt: BatchDoubt?
-  /// Settings that apply only if the batch belongs to a task queue. Older releases ignore these JSON members too.
+  /// Settings that apply only if the batch belongs to a task queue.
   package var queue = QueueSettings()
 
   package init(priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {

@@ -162,10 +162,10 @@ final class BatchRenderer {
       writer.member("detail", holdReason)
     } else if lacksNode || reason == .capacity && nodes.authorities.isEmpty, let cause = nodes.findings.protocolMismatch
     {
-      writer.member("detail", cause)
+      writer.member("detail", [progress.missingStore, cause].compactMap(\.self).joined(separator: ". Also, "))
     } else if let refusal = batch.lastShardError {
       writer.member("detail", refusal)
-    } else if let remedy = progress.missingFeature {
+    } else if let remedy = progress.missingStore {
       writer.member("detail", remedy)
     } else if progress.needsNewerNode {
       writer.member("detail", "no available node supports an adaptive limit; upgrade one, or set a fixed limit")

@@ -37,7 +37,7 @@ package enum CoordinatorRole {
   private static func open(_ configuration: CoordinatorConfiguration) throws(StartError) -> JournalOpening? {
     guard case .files = configuration.journal else { return nil }
     do throws(JournalOpening.Refusal) {
-      return try JournalOpening(configuration.dataDirectory)
+      return try JournalOpening(locking: configuration.dataDirectory)
     } catch {
       throw StartError(error.text, exitStatus: 1)
     }
@@ -61,6 +61,10 @@ package enum CoordinatorRole {
       try service.listen(address, names: configuration.cluster.hostNames, securedBy: lifecycle.credentials)
     }
     if let opening {
+      // Only now, so that the previous release can take over again from a coordinator that could not listen.
+      do throws(JournalOpening.Refusal) { try opening.raiseFormat() } catch {
+        throw StartError(error.text, exitStatus: 1)
+      }
       let contents = try await BlockingCall.run("journal-open", on: lifecycle.loop) { opening.readBatches() }
       service.restore(contents)
     }

@@ -385,7 +385,7 @@ const texts = {
 export const isChinese = (navigator.languages ?? [navigator.language])
   .find(language => /^(en|zh)\b/i.test(language))?.toLowerCase().startsWith("zh") ?? false;
 
-/** Translates `key`. An unknown key comes from a newer coordinator, so the key itself is shown as words. */
+/** Translates `key`. A key without a text, such as a rare error code, is itself shown as words. */
 export function t(key, values = {}) {
   const words = texts[key]?.[isChinese ? 1 : 0] ?? key.replace(/^[a-z]+_(?=[a-z])/, "").replaceAll("_", " ");
   return interpolate(words, values);

@@ -10,7 +10,6 @@ package import JSON
 /// It marks each affected task by listing the contested names in `save.shared_names`.
 package struct DownloadNames: Sendable {
   private struct File {
-    let store: String
     let path: String
     let name: String
     /// Whether marking the task can give the file another name. This is false for a `save` in a step of a flow (a
@@ -29,7 +28,6 @@ package struct DownloadNames: Sendable {
   /// The maximum number of tracked paths, which bounds memory at about 300 MB. Later paths are only compared with
   /// these.
   private static let maxPaths = 10_000_000
-  private static let maxStores = 64
   /// Tasks without these bytes save nothing, and are skipped without parsing.
   private static let saveKeyBytes = Array("\"save\"".utf8)
 
@@ -37,8 +35,8 @@ package struct DownloadNames: Sendable {
   private var claims: [Digest: Claim] = [:]
   /// The digests of the contested paths that marking resolves.
   private var shared: Set<Digest> = []
-  /// The stores of the downloads that can be marked.
-  package private(set) var stores: Set<String> = []
+  /// Whether any download can be marked.
+  package private(set) var hasRenamable = false
   /// The first contested path that marking resolves.
   package private(set) var sharedPath: String?
   /// The first contested path that marking cannot resolve.
@@ -48,7 +46,7 @@ package struct DownloadNames: Sendable {
 
   package mutating func add(_ task: JSONValue) {
     for file in Self.files(of: task) {
-      if file.isRenamable, stores.count < Self.maxStores { stores.insert(file.store) }
+      hasRenamable = hasRenamable || file.isRenamable
       let request = UInt32(truncatingIfNeeded: Digest(task["args"]?.bytes ?? []).bits)
       let key = Digest(file.path)
       let claim = Claim(request: request, isRenamable: file.isRenamable)
@@ -117,7 +115,7 @@ package struct DownloadNames: Sendable {
   private static func file(
     _ url: String?, of request: JSONValue, _ save: JSONValue?, isMarkable: Bool = true, isMarkdown: Bool = false
   ) -> File? {
-    guard let store = save?["store"]?.string, var url else { return nil }
+    guard save?["store"]?.string != nil, var url else { return nil }
     // Normalize the URL unless the fast parser accepts it.
     if url.withUTF8({ PlainURL.authority(of: $0.span) }) == nil {
       // A flow's URL may start with a variable.
@@ -133,6 +131,6 @@ package struct DownloadNames: Sendable {
       let name = target.plainName,
       case let path = target.path(of: name), !path.utf8.contains(UInt8(ascii: "{")) || !path.contains("{{")
     else { return nil }
-    return File(store: store, path: path, name: name, isRenamable: isMarkable && target.isDerived)
+    return File(path: path, name: name, isRenamable: isMarkable && target.isDerived)
   }
 }

@@ -83,7 +83,7 @@ final class Preflight: @unchecked Sendable {
         "nodes with local stores may each save a different file as \(path); give each row a path of its own")
     }
     // Distinct paths are needed if downloads share a path, or could share one with the rows of an earlier run.
-    return names.sharedPath != nil || hasEarlierRows && !names.stores.isEmpty
+    return names.sharedPath != nil || hasEarlierRows && names.hasRenamable
   }
 
   private static func isRelevant(_ text: ArraySlice<UInt8>) -> Bool {

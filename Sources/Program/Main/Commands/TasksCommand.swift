@@ -47,7 +47,7 @@ enum TasksCommand {
     response["task_types"]?.forEachElement { type in
       table.add([type["name"]?.string ?? "-", type["summary"]?.string ?? "", arguments(type["arguments"])])
     }
-    return table.rows.isEmpty ? "no task types: no node has joined yet\n" : table.text()
+    return table.rows.isEmpty ? "no task types: no usable node has joined yet; see `ignareo nodes`\n" : table.text()
   }
 
   /// Lists the schema's property names, with the optional ones in brackets.

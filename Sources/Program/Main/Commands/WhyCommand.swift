@@ -91,7 +91,9 @@ enum WhyCommand {
     } else if let lease = response["silent_lease"] {
       lines += unresponsiveLeaseHolder(lease)
     } else if let reason = response["waiting_for"]?.string {
-      lines.append(explainWait(reason, response))
+      // If nothing runs, no slot is in use, and `detail` has the real cause.
+      let isExplained = reason == "capacity" && batch.running == 0 && response["detail"] != nil
+      if !isExplained { lines.append(explainWait(reason, response)) }
     }
     let waiting = response["waiting"]?.members ?? []
     if waiting.count > 1 {

@@ -19,8 +19,8 @@ package struct BatchProgress: Sendable, Equatable {
   package var missingTaskTypes: [String] = []
   /// Whether tasks with an adaptive rate limit wait because all available nodes run releases too old to enforce it.
   package var needsNewerNode = false
-  /// Advice for the user if tasks need a download store or a feature that no node has.
-  package var missingFeature: String?
+  /// Advice for the user if tasks need a store that no node has.
+  package var missingStore: String?
 
   package init() {}
 
@@ -54,7 +54,7 @@ package struct BatchProgress: Sendable, Equatable {
     missingTaskTypes = Set(unserved.filter { $0.reason == .taskType }.map { nodes[$0.use.type].constraint.type })
       .sorted()
     guard explainsWaiting else { return }
-    missingFeature =
+    missingStore =
       unserved.filter { $0.reason == .tags }.flatMap { nodes[$0.use.type].constraint.tags }
       .filter { tag in !nodes.ids.contains { nodes[$0].report.tags[tag.name] != nil } }
       .compactMap(\.remedy).first

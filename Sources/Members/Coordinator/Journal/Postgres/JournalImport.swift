@@ -24,12 +24,17 @@ package enum JournalImport {
       throw StartError("\(directory) is not a data directory; pass the one that a coordinator had as --data")
     }
     do {
-      let opening = try JournalOpening(directory)
+      let opening = try JournalOpening(locking: directory)
       defer { opening.close() }
-      let source = try ImportSource(opening, key: options.key, on: loop)
       let database = try JournalDatabase(options.url, name: "\(options.name) (import)", on: loop)
       defer { database.close() }
       try await database.prepare(onWait: onWait)
+      let occupied = PostgresStatement(
+        "SELECT FROM ignareo_journals WHERE name = $1 AND \(isInUse)", [.text(options.name)])
+      guard try await database.run(occupied).isEmpty else { throw notEmpty(options.name) }
+      // Reading the source writes to it, so that waits until the database is known to take it.
+      try opening.raiseFormat()
+      let source = try ImportSource(opening, key: options.key, on: loop)
       let bytes = try await copy(source, into: database, as: options, on: loop)
       return (source.batchCount, source.poolCount, bytes)
     } catch {
@@ -40,9 +45,6 @@ package enum JournalImport {
   private static func copy(
     _ source: ImportSource, into database: JournalDatabase, as options: DatabaseOptions, on loop: EventLoop
   ) async throws -> Int {
-    let occupied = PostgresStatement(
-      "SELECT FROM ignareo_journals WHERE name = $1 AND \(isInUse)", [.text(options.name)])
-    guard try await database.run(occupied).isEmpty else { throw notEmpty(options.name) }
     // Delete what an interrupted import has left under the temporary name.
     try await database.run(
       delete(database.name, if: "lease_expires < clock_timestamp()"), timeout: DatabaseLimits.importWait)
