@@ -1,4 +1,4 @@
-"""A queue in a release's journal goes on under this coordinator."""
+"""A queue in a release's journal continues under this coordinator."""
 
 import collections
 
