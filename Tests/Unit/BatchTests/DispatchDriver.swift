@@ -80,8 +80,13 @@ struct DispatchDriver {
     return take(.read(shard.id, ShardReadResult(wireID: id(), lost: lost, count: count ?? shard.entries.count)))
   }
 
-  /// Delivers an event from the latest shard's request.
-  mutating func receive(_ news: ShardEvent) -> [String] { shards.last.map { take(.shardEvent($0.id, news)) } ?? [] }
+  /// Delivers an event from the latest shard's request. The tasks of an accepted shard are reported as started.
+  mutating func receive(_ news: ShardEvent) -> [String] {
+    guard let shard = shards.last else { return [] }
+    let effects = take(.shardEvent(shard.id, news))
+    guard case .accepted = news else { return effects }
+    return effects + take(.shardEvent(shard.id, .held([])))
+  }
 
   /// Delivers successful results for these tasks of the latest shard.
   mutating func succeed(_ indexes: Range<Int>) -> [String] {

@@ -33,13 +33,36 @@ struct Driver {
   var wakeAt: Instant?
   /// Whether to check the scheduler's counters against a full recount after each input. Too slow for large batches.
   var recounts = true
+  /// Whether the nodes report that a shard's tasks have started before any time passes, unless the test has reported
+  /// on that shard itself. False for a test that decides when its nodes report.
+  private let acknowledges: Bool
+  /// The shards that await that report. All were sent at `lastInputAt`.
+  private var unreported: [ShardID] = []
+  private var lastInputAt = Instant.zero
   private var generator = SplitMix64(seed: 7)
 
-  init(seed: UInt64 = 1) { scheduler = Scheduler(seed: seed) }
+  init(seed: UInt64 = 1, acknowledges: Bool = true) {
+    scheduler = Scheduler(seed: seed)
+    self.acknowledges = acknowledges
+  }
 
   /// Handles one input and returns the shards that the scheduler sent.
   @discardableResult
   mutating func take(_ input: Scheduler.Input) -> [Shard] {
+    (now > lastInputAt ? acknowledge() : []) + handle(input, at: now)
+  }
+
+  /// Reports that the tasks of all shards without a report have started, and returns the shards that this releases.
+  @discardableResult
+  private mutating func acknowledge() -> [Shard] {
+    var sent: [Shard] = []
+    while let shard = unreported.first { sent += handle(.held(shard, []), at: lastInputAt) }
+    return sent
+  }
+
+  private mutating func handle(_ input: Scheduler.Input, at now: Instant) -> [Shard] {
+    lastInputAt = now
+    if case .held(let shard, _) = input { unreported.removeAll { $0 == shard } }
     if let wakeAt, wakeAt <= now { self.wakeAt = nil }
     var effects: [Scheduler.Effect] = []
     scheduler.handle(input, at: now, into: &effects)
@@ -68,6 +91,7 @@ struct Driver {
       }
     }
     open += sent
+    if acknowledges { unreported += sent.map(\.id) }
     if recounts { #expect(scheduler.countersAreConsistent()) }
     return sent
   }
@@ -79,20 +103,19 @@ struct Driver {
     take(.node(NodeReport(name: name, availability: availability, capacity: capacity, load: load, taskTypes: types)))
   }
 
-  /// Reports a node that enforces limits itself (it has a gate) and acknowledges shards.
-  mutating func gatedNode(
+  /// Reports a node that also runs HTTP tasks and flows.
+  mutating func httpNode(
     _ name: String, capacity: Int = 10_000, connections: Int = 256, workers: [String: Int] = [:]
   ) {
-    take(.node(gatedReport(name, capacity: capacity, connections: connections, workers: workers)))
+    take(.node(httpReport(name, capacity: capacity, connections: connections, workers: workers)))
   }
 
-  /// The report that `gatedNode` sends. The node has the download stores `files` and `other`.
-  func gatedReport(
+  /// The report that `httpNode` sends. The node has the download stores `files` and `other`.
+  func httpReport(
     _ name: String, capacity: Int = 10_000, connections: Int = 256, workers: [String: Int] = [:]
   ) -> NodeReport {
     var report = NodeReport(
       name: name, capacity: capacity, taskTypes: ["echo", "http", "flow"] + workers.keys.sorted(), workerSlots: workers)
-    report.enforcesLimits = true
     report.connectionsPerHost = connections
     for store in ["files", "other"] { report.tags[NodeTag.store(store).name] = "" }
     return report
@@ -170,6 +193,7 @@ struct Driver {
   /// Advances time to the next timer and fires it. Returns false if no timer is set.
   @discardableResult
   mutating func wake() -> Bool {
+    if wakeAt ?? .distantFuture > now { acknowledge() }
     guard let wakeAt else { return false }
     now = max(now, wakeAt)
     take(.wake)
@@ -178,7 +202,11 @@ struct Driver {
 
   mutating func pass(_ duration: Duration) {
     let end = now + duration
-    while let wakeAt, wakeAt <= end { wake() }
+    while true {
+      if min(wakeAt ?? end, end) > now { acknowledge() }
+      guard let wakeAt, wakeAt <= end else { break }
+      wake()
+    }
     now = end
   }
 

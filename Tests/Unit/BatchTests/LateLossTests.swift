@@ -46,7 +46,6 @@ import Testing
     private mutating func report(_ process: UInt64) {
       var report = NodeReport(name: "n\(process)", capacity: 10_000, taskTypes: ["echo", "http"])
       report.process = process
-      report.enforcesLimits = true
       driver.take(.node(report))
     }
   }

@@ -25,7 +25,7 @@ import Testing
       driver.take(.tasksAdded(id, Self.part(type)))
     }
     #expect(driver.scheduler.oldestWaiting(in: id) == Self.second(10))
-    driver.gatedNode("n")
+    driver.httpNode("n")
     for shard in driver.open { driver.hold(shard, .limit) }
     #expect(driver.scheduler.oldestWaiting(in: id) == Self.second(10))
     for shard in driver.open where shard.entries.contains(where: { $0.index == 0 }) { driver.fail(shard, index: 0) }

@@ -10,7 +10,7 @@ import Testing
   func manyHosts() {
     var driver = Driver()
     driver.recounts = false
-    driver.gatedNode("a")
+    driver.httpNode("a")
     let hosts = 50
     let tasksPerHost = 20
     let id = driver.batch { table in
@@ -41,7 +41,7 @@ import Testing
   @Test("tasks without a limit do not wait for the refills of a limited batch on their host")
   func unlimitedNeighbor() {
     var driver = Driver()
-    driver.gatedNode("a", connections: 10)
+    driver.httpNode("a", connections: 10)
     _ = driver.fetch(100, from: "shop", limit: TaskLimit(ratePerSecond: 2))
     for shard in driver.open { driver.hold(shard, .limit) }
     let id = driver.fetch(200, from: "shop")
@@ -51,9 +51,9 @@ import Testing
 
   @Test("a saturated node's send window is not split into ever smaller shards, and a small batch is still sent at once")
   func saturatedNode() throws {
-    var driver = Driver()
+    var driver = Driver(acknowledges: false)
     driver.recounts = false
-    driver.gatedNode("a", capacity: 100_000)
+    driver.httpNode("a", capacity: 100_000)
     _ = driver.batch(of: 100_000)
     var sizes = [Int]()
     var random = SplitMix64(seed: 1)

@@ -97,6 +97,15 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 4)
   }
 
+  @Test("the adopted tasks of an absent node do not keep the other tasks of their key from being sent")
+  func absentAtLimit() {
+    var driver = Driver()
+    driver.node("a")
+    let adopted = AdoptedShard(wireID: Self.first, node: "b", indexes: [0, 1])
+    _ = Self.batch(&driver, limit: TaskLimit(concurrency: 2), [adopted])
+    #expect(driver.open.flatMap(\.entries).map(\.index).starts(with: [2, 3]))
+  }
+
   @Test("cancelling a batch cancels its adopted shards")
   func cancelled() throws {
     var driver = Driver()

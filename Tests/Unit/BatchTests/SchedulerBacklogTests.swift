@@ -227,7 +227,7 @@ import Testing
 
   @Test("a node gets slightly more tasks for a slow host than it has connections, and other hosts' tasks go ahead")
   func slowHost() throws {
-    var driver = Driver()
+    var driver = Driver(acknowledges: false)
     driver.take(report(connections: 100, "a"))
     let slow = http(&driver, host: 7, of: 5_000)
     #expect((100...110).contains(inFlight(driver, on: "a")))
@@ -239,7 +239,15 @@ import Testing
     driver.take(report(connections: 100, "b"))
     #expect((100...110).contains(inFlight(driver, on: "b")))
     let urgent = http(&driver, host: 7, of: 10, priority: 100)
-    for _ in 0..<40 { try endOne(&driver) }
+    for _ in 0..<40 {
+      try endOne(&driver)
+      // Each node runs its oldest tasks on its connections, and holds the others.
+      var running = ["a": 0, "b": 0]
+      for shard in driver.open {
+        driver.hold(shard, .connection, started: max(0, 100 - running[shard.node, default: 0]))
+        running[shard.node, default: 0] += shard.entries.count
+      }
+    }
     #expect(driver.open.contains { $0.batch == urgent } || driver.ended[urgent] != nil)
     #expect(driver.ended[slow] == nil && inFlight(driver, on: "a") <= 140)
   }

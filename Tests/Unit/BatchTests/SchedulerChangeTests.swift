@@ -33,16 +33,17 @@ import Testing
   func limits() {
     var driver = Driver()
     driver.node("a", capacity: 4)
-    let id = driver.batch(of: 20, key: "shop")
-    #expect(driver.open.reduce(0) { $0 + $1.entries.count } == 4)
+    // Non-repeatable tasks are sent only for free slots.
+    let id = driver.batch(of: 20, key: "shop", repeatable: false)
+    #expect(driver.sent() == 4)
+    driver.pass(.seconds(1))
     driver.take(.change(id, BatchChange(limits: ["shop": TaskLimit(concurrency: 2)])))
-    driver.complete(driver.open[0])
-    var most = 0
-    for _ in 0..<3 {
-      most = max(most, driver.open.reduce(0) { $0 + $1.entries.count })
-      driver.complete(driver.open[0])
+    let running = driver.open.flatMap { shard in shard.entries.map { (shard: shard.id, index: Int($0.index)) } }
+    let newTaskCounts = running.map { shard, index in
+      driver.take(.attempts(shard, [AttemptResult(index: index, outcome: .ok([]))])).flatMap(\.entries).count
     }
-    #expect(most <= 3)
+    #expect(newTaskCounts == [0, 0, 1, 1])
+    for shard in driver.open where running.contains(where: { $0.shard == shard.id }) { driver.end(shard, .finished) }
     #expect(driver.scheduler.queuePosition(of: 19, in: id)?.limit.concurrency == 2)
     #expect(driver.scheduler.lastThrottledTask(of: id) == 19)
     #expect(driver.scheduler.unknownKeys(among: ["shop", "shpo"], in: id) == ["shpo"])

@@ -8,7 +8,7 @@ import Testing
   private let id: UUIDv7
 
   init() {
-    driver.gatedNode("a")
+    driver.httpNode("a")
     id = driver.fetch(6, from: "api.example", repeatable: false)
     var change = BatchChange()
     change.stopAfter = 3

@@ -8,7 +8,7 @@ import Testing
   private static func fleet(of size: Int, capacity: Int = 10_000) -> Driver {
     var driver = Driver()
     driver.recounts = false
-    for number in 0..<size { driver.gatedNode("n\(number)", capacity: capacity) }
+    for number in 0..<size { driver.httpNode("n\(number)", capacity: capacity) }
     return driver
   }
 
@@ -45,12 +45,12 @@ import Testing
     expectHomes(among: Array(0..<70))
     for number in 0..<10 { driver.take(.nodeGone(name: "n\(number)")) }
     for number in 10..<20 {
-      var report = driver.gatedReport("n\(number)")
+      var report = driver.httpReport("n\(number)")
       report.availability = .suspect
       driver.take(.node(report))
     }
     expectHomes(among: Array(20..<70))
-    for number in Array(0..<20) + Array(70..<90) { driver.gatedNode("n\(number)") }
+    for number in Array(0..<20) + Array(70..<90) { driver.httpNode("n\(number)") }
     expectHomes(among: Array(0..<90))
   }
 
@@ -100,7 +100,7 @@ import Testing
     driver.pass(.microseconds(1))
     #expect(driver.sent(of: first) == 1 && driver.sent(of: second) == 99)
     driver.complete(driver.open[1])
-    driver.gatedNode("n0", capacity: 1)
+    driver.httpNode("n0", capacity: 1)
     driver.pass(.seconds(1))
     #expect(driver.sent(of: first) == 2)
   }

@@ -5,8 +5,8 @@ import Testing
 
 @testable import Batch
 
-/// Tests the scheduler with nodes that enforce limits themselves and report which tasks have started. The gate is the
-/// part of a node that enforces a limit. A held task has reached its node but has not started.
+/// Tests the scheduler with tasks that wait on their nodes. The gate is the part of a node that enforces a limit. A
+/// held task has reached its node but has not started.
 @Suite struct SchedulerGateTests {
   /// Simulates a node that runs the tasks of all shards in order, at `rate` tasks per second.
   ///
@@ -34,7 +34,7 @@ import Testing
   func groups(limit: TaskLimit) {
     var driver = Driver()
     driver.recounts = false
-    for name in ["a", "b", "c"] { driver.gatedNode(name) }
+    for name in ["a", "b", "c"] { driver.httpNode(name) }
     let id = driver.fetch(2_000, from: "shop", limit: limit)
     let shards = run(&driver, rate: 200) { $0.ended[id] != nil }
     #expect(driver.ended[id]?.counts.ok == 2_000 && driver.now < .zero + .milliseconds(10_100))
@@ -45,7 +45,7 @@ import Testing
   @Test("few non-repeatable tasks wait at a gate, and none is sent long before a slow rate allows it to start")
   func unrepeatable() {
     var driver = Driver()
-    driver.gatedNode("a")
+    driver.httpNode("a")
     let fast = driver.fetch(500, from: "shop", limit: TaskLimit(ratePerSecond: 20), repeatable: false)
     let slow = driver.fetch(5, from: "bank", limit: TaskLimit(ratePerSecond: 0.1), repeatable: false)
     let narrow = driver.fetch(50, from: "post", limit: TaskLimit(concurrency: 2), repeatable: false)
@@ -61,7 +61,7 @@ import Testing
     arguments: [HoldReason.dns, .hostDown, .connection, .limit])
   func reasons(reason: HoldReason) {
     var driver = Driver()
-    driver.gatedNode("a", connections: 16)
+    driver.httpNode("a", connections: 16)
     let id = driver.fetch(500, from: "shop", limit: reason.isAtGate ? TaskLimit(isAuto: true) : nil)
     for shard in driver.open { driver.hold(shard, reason) }
     let sent = driver.sent()
@@ -78,7 +78,7 @@ import Testing
   func silentNames() {
     var driver = Driver()
     driver.recounts = false
-    driver.gatedNode("a")
+    driver.httpNode("a")
     let silent = driver.batch { table in
       for host in 1...3_000 {
         table.append(
@@ -88,7 +88,7 @@ import Testing
     for _ in 0..<3 { for shard in driver.open { driver.hold(shard, .dns) } }
     let sound = driver.fetch(200, from: "sound")
     #expect(driver.sent(of: silent) == 3_000 && driver.sent(of: sound) == 200)
-    for name in ["b", "c"] { driver.gatedNode(name) }
+    for name in ["b", "c"] { driver.httpNode(name) }
     driver.pass(.seconds(10))
     #expect(driver.recalled.isEmpty && driver.sent(to: "a") == 3_200)
   }
@@ -96,7 +96,7 @@ import Testing
   @Test("a host's tasks stay on one node until its connections are all in use, and each port has its own connections")
   func affinity() {
     var driver = Driver()
-    for name in ["a", "b", "c"] { driver.gatedNode(name, connections: 32) }
+    for name in ["a", "b", "c"] { driver.httpNode(name, connections: 32) }
     for _ in 0..<3 { _ = driver.fetch(10, from: "shop") }
     #expect(Set(driver.open.map(\.node)).count == 1)
     _ = driver.fetch(1_000, from: "shop")
@@ -108,7 +108,7 @@ import Testing
   @Test("a node gets more tasks for a host if it starts more than its reported connection limit")
   func followsReports() {
     var driver = Driver()
-    driver.gatedNode("a", connections: 16)
+    driver.httpNode("a", connections: 16)
     _ = driver.fetch(100, from: "shop")
     for _ in 0..<20 { driver.take(.held(driver.open.last!.id, [])) }
     #expect(driver.sent() == 37)
@@ -118,7 +118,7 @@ import Testing
   func bottleneck() {
     var driver = Driver()
     driver.recounts = false
-    for name in ["a", "b"] { driver.gatedNode(name, connections: 100_000) }
+    for name in ["a", "b"] { driver.httpNode(name, connections: 100_000) }
     _ = driver.fetch(20_000, from: "shop")
     #expect(driver.sent(to: "a") > 1_500 && driver.sent(to: "b") > 1_500)
   }
@@ -127,7 +127,7 @@ import Testing
   func manyHosts() {
     var driver = Driver()
     driver.recounts = false
-    driver.gatedNode("a")
+    driver.httpNode("a")
     let large = driver.batch { table in
       for host in 1...30_000 {
         table.append(
@@ -142,50 +142,20 @@ import Testing
     #expect(driver.ended[large]?.counts.ok == 30_000)
   }
 
-  @Test("an older node gets no adaptive limit, whether submitted or changed")
-  func olderNode() {
+  @Test("a low concurrency limit is not starved by a higher limit on the same key")
+  func twoConcurrencies() {
     var driver = Driver()
-    driver.node("old", capacity: 1, types: ["http"])
-    let auto = driver.fetch(3, from: "shop", limit: TaskLimit(isAuto: true))
-    let changed = driver.fetch(3, from: "bank")
-    driver.take(.change(changed, BatchChange(limits: ["bank": TaskLimit(isAuto: true)])))
-    driver.drain()
-    #expect(driver.ends[auto] == nil && driver.ends[changed]?.count == 1)
-    #expect(driver.scheduler.progress(of: auto)?.needsNewerNode == true)
-    driver.gatedNode("new")
-    #expect(driver.sent(to: "new") == 5 && driver.sent(to: "old") == 0)
-  }
-
-  @Test("on older nodes, two batches with different rates for one key together stay within the higher rate")
-  func twoRates() {
-    var driver = Driver()
-    driver.node("old")
-    let ids = [10.0, 9].map { driver.batch(of: 200, key: "shop", limit: TaskLimit(ratePerSecond: $0)) }
-    while driver.now < .zero + .seconds(10) {
-      driver.drain()
-      driver.wake()
-    }
-    let done = ids.map { driver.ends[$0]?.count ?? 0 }
-    #expect((95...101).contains(done[0] + done[1]) && done.allSatisfy { $0 > 30 }, "\(done)")
-  }
-
-  @Test("a low concurrency limit is not starved by a higher limit on the same key", arguments: [true, false])
-  func twoConcurrencies(hasGate: Bool) {
-    var driver = Driver()
-    if hasGate { driver.gatedNode("a") } else { driver.node("a") }
+    driver.httpNode("a")
     let wide = driver.batch(of: 250, key: "shop", limit: TaskLimit(concurrency: 5))
     let narrow = driver.batch(of: 5, key: "shop", limit: TaskLimit(concurrency: 1))
-    while driver.ended[narrow] == nil, let shard = driver.open.first {
-      if !hasGate { #expect(driver.sent() <= 5 && driver.sent(of: narrow) <= 1) }
-      driver.complete(shard)
-    }
+    while driver.ended[narrow] == nil, let shard = driver.open.first { driver.complete(shard) }
     #expect(driver.ended[narrow] != nil && driver.ended[wide] == nil)
   }
 
   @Test("a batch without keys accepts a first limit for its host")
   func firstLimit() {
     var driver = Driver()
-    driver.node("old", capacity: 4, types: ["http"])
+    driver.node("a", capacity: 4, types: ["http"])
     let id = driver.fetch(100, from: "shop")
     #expect(driver.scheduler.unknownKeys(among: ["shop", "shpo"], in: id) == ["shpo"])
     driver.take(.change(id, BatchChange(limits: ["shop": TaskLimit(ratePerSecond: 5)])))
@@ -193,13 +163,14 @@ import Testing
       driver.drain()
       driver.wake()
     }
-    #expect((13...15).contains(driver.ends[id]?.count ?? 0))
+    // Four tasks were sent before the change, and the others at most two seconds ahead of the rate.
+    #expect((19...25).contains(driver.ends[id]?.count ?? 0))
   }
 
   @Test("a failure in a host's outage uses no attempt, but a non-repeatable task that may have acted is not retried")
   func excused() throws {
     var driver = Driver()
-    driver.gatedNode("a")
+    driver.httpNode("a")
     let error = AttemptError(
       code: .httpStatus, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: true, isExcused: true)
     let get = driver.fetch(1, from: "shop", limit: TaskLimit(isAuto: true))
@@ -221,7 +192,7 @@ import Testing
   func slowRate() throws {
     let hourly = TaskLimit(ratePerSecond: 1.0 / 3_600)
     var before = Driver()
-    before.gatedNode("a")
+    before.httpNode("a")
     _ = before.fetch(3, from: "shop", limit: hourly)
     let pace = try #require(before.pauses.first)
     var kept = StoredPauses()
@@ -234,7 +205,7 @@ import Testing
     #expect(restored == kept && restored.remainingPauses(at: Timestamp(milliseconds: 0)).isEmpty)
 
     var driver = Driver()
-    driver.gatedNode("a")
+    driver.httpNode("a")
     for (key, left, interval) in restored.remainingPaces(at: Timestamp(milliseconds: 600_000)) {
       driver.take(.keyPaced(key, remaining: left, interval: interval))
     }
@@ -250,35 +221,17 @@ import Testing
   @Test("a task that never reached a gate does not count against a slow rate")
   func refund() {
     var driver = Driver()
-    driver.gatedNode("a")
+    driver.httpNode("a")
     _ = driver.fetch(2, from: "shop", limit: TaskLimit(ratePerSecond: 0.001))
     driver.end(driver.open[0], .notSent)
     driver.pass(.seconds(1))
     #expect(driver.sent() == 1)
   }
 
-  @Test("tasks that a gate returns unstarted still obey the rate on a node without a gate")
-  func refundWithoutGate() throws {
-    var driver = Driver()
-    driver.gatedNode("a")
-    _ = driver.fetch(10, from: "shop", limit: TaskLimit(ratePerSecond: 5))
-    let shard = try #require(driver.open.first)
-    driver.hold(shard, .limit)
-    driver.pass(.seconds(10))
-    driver.node("a", .draining, types: ["http"])
-    driver.node("released", types: ["http"])
-    for entry in shard.entries {
-      driver.take(.attempts(shard.id, [AttemptResult(index: Int(entry.index), outcome: .notBegun)]))
-    }
-    #expect(driver.sent(to: "released") == 1)
-    driver.pass(.seconds(1))
-    #expect(driver.sent(to: "released") == 6)
-  }
-
   @Test("a task that is cancelled at a gate has made no attempt")
   func cancelled() throws {
     var driver = Driver()
-    driver.gatedNode("a")
+    driver.httpNode("a")
     let id = driver.fetch(2, from: "shop", limit: TaskLimit(ratePerSecond: 1))
     let shard = try #require(driver.open.first)
     driver.hold(shard, .limit, started: 1)
@@ -291,7 +244,7 @@ import Testing
   @Test("pausing a batch recalls its held tasks at once, as well as tasks that are reported as held later")
   func paused() throws {
     var driver = Driver()
-    driver.gatedNode("a")
+    driver.httpNode("a")
     let id = driver.fetch(3, from: "shop", limit: TaskLimit(ratePerSecond: 1))
     let shard = try #require(driver.open.first)
     driver.take(.held(shard.id, [2]))

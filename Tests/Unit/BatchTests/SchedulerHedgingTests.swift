@@ -62,9 +62,9 @@ import Testing
     #expect(tail.driver.scheduler.progress(of: tail.id) == nil)
   }
 
-  @Test("a task that may be waiting for a connection is not hedged until its node has had time to report that")
+  @Test("a task that may be waiting for a connection is not hedged until its node reports that it has started")
   func mayWait() throws {
-    var driver = Driver()
+    var driver = Driver(acknowledges: false)
     var report = NodeReport(name: "a", capacity: 100, taskTypes: ["http"])
     report.connectionsPerHost = 100
     driver.take(.node(report))
@@ -82,8 +82,9 @@ import Testing
       AttemptResult(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1)
     }
     driver.take(.attempts(last.id, ends))
-    driver.pass(.milliseconds(390))
+    driver.pass(.milliseconds(900))
     #expect(driver.scheduler.progress(of: id)?.hedged == 0)
+    driver.take(.held(last.id, []))
     driver.pass(.milliseconds(100))
     #expect(driver.scheduler.progress(of: id)?.hedged == 1)
   }
@@ -231,7 +232,9 @@ import Testing
   func limits() throws {
     var free = try Tail(key: "shop", limit: TaskLimit(concurrency: 2))
     _ = try free.copy()
-    let other = free.driver.batch(of: 1, key: "shop", limit: TaskLimit(concurrency: 2))
+    // A non-repeatable task is sent only for a free slot.
+    free.driver.pass(.seconds(60))
+    let other = free.driver.batch(of: 1, key: "shop", limit: TaskLimit(concurrency: 2), repeatable: false)
     #expect(free.driver.scheduler.task(0, of: other)?.waitingFor == .limit)
     free.driver.take(.attempts(free.straggler.id, [free.value()]))
     #expect(free.driver.scheduler.task(0, of: other)?.state == .running)

@@ -31,7 +31,8 @@ import Testing
     let id = driver.batch { table in
       for index in 0..<30 {
         let key = TaskKey("k\(index % 3)".utf8)
-        table.append(type: "echo", key: key, limit: TaskLimit(concurrency: 1 + index % 3 * 4), repeatable: true)
+        // Non-repeatable tasks are sent only for free slots.
+        table.append(type: "echo", key: key, limit: TaskLimit(concurrency: 1 + index % 3 * 4), repeatable: false)
       }
     }
     let all = driver.scheduler.throttledKeys(from: 0, examining: 100)

@@ -3,30 +3,34 @@ import Clockwork
 import Messages
 import Testing
 
+/// The scheduler bounds how many tasks wait at the gates. `HostGateTests` and `LeaseTests` show that the gates then
+/// keep to the limit exactly, on one node and on several.
 @Suite struct SchedulerLimitTests {
-  @Test("a key's rate limit applies across all batches and nodes")
+  @Test("across all batches and nodes, a key's tasks are sent at most two seconds ahead of its rate")
   func rate() {
     var driver = Driver()
     driver.node("a")
     driver.node("b")
     let limit = TaskLimit(ratePerSecond: 5)
-    let one = driver.batch(of: 10, key: "shop", limit: limit)
-    let two = driver.batch(of: 10, key: "shop", limit: limit)
+    let one = driver.batch(of: 20, key: "shop", limit: limit)
+    let two = driver.batch(of: 20, key: "shop", limit: limit)
     var starts: [Instant] = []
     while driver.ended.count < 2 {
       while let shard = driver.open.first {
         starts += shard.entries.map { _ in driver.now }
         driver.complete(shard)
       }
-      if driver.ended.isEmpty, starts.count == 3 {
-        #expect(driver.scheduler.task(9, of: one)?.waitingFor == .limit)
+      if driver.now == .zero {
+        #expect(driver.scheduler.task(19, of: one)?.waitingFor == .limit)
         #expect(driver.scheduler.progress(of: two)?.waitingFor == .limit)
       }
       guard driver.ended.count < 2, driver.wake() else { break }
     }
-    #expect(starts.count == 20)
-    for (earlier, later) in zip(starts, starts.dropFirst()) { #expect(later - earlier >= .milliseconds(200)) }
-    #expect(driver.now <= .zero + .milliseconds(3_900))
+    #expect(starts.count == 40)
+    for (number, sentAt) in starts.enumerated() {
+      let lead = .zero + .milliseconds(200 * number) - sentAt
+      #expect((.zero ... .seconds(2)).contains(lead), "task \(number)")
+    }
   }
 
   @Test("a low rate limit in one batch does not delay other batches with the same key")
@@ -48,17 +52,18 @@ import Testing
     #expect(driver.scheduler.progress(of: slow)?.waitingFor == .limit)
   }
 
-  @Test("a key's concurrency limit applies across all batches, and does not block other keys")
+  @Test("across all batches, slow non-repeatable tasks are sent only for free slots, and other keys are not blocked")
   func concurrency() {
     var driver = Driver()
     driver.node("a")
     let limit = TaskLimit(concurrency: 2)
-    let batches = (0..<3).map { _ in driver.batch(of: 5, key: "shop", limit: limit) }
+    let batches = (0..<3).map { _ in driver.batch(of: 5, key: "shop", limit: limit, repeatable: false) }
     let free = driver.batch(of: 5, key: "other", limit: limit)
+    #expect(driver.sent(of: free) > 0)
     var most = 0
     while let shard = driver.open.first(where: { $0.batch != free }) ?? driver.open.first {
-      let running = driver.open.filter { $0.batch != free }.reduce(0) { $0 + $1.entries.count }
-      most = max(most, running)
+      driver.pass(.seconds(10))
+      most = max(most, driver.sent() - driver.sent(of: free))
       driver.complete(shard)
     }
     #expect(most == 2)
@@ -75,7 +80,9 @@ import Testing
     let second = driver.batch(of: 2, key: "shop", limit: limit)
     let shard = driver.open[0]
     driver.take(.cancel(first))
-    driver.take(.attempts(shard.id, [AttemptResult(index: 0, outcome: .cancelled(mayHaveActed: true))]))
+    #expect(driver.sent(of: second) == 0)
+    driver.take(
+      .attempts(shard.id, [0, 1].map { AttemptResult(index: $0, outcome: .cancelled(mayHaveActed: $0 == 0)) }))
     driver.end(shard, .finished)
     driver.drain()
     #expect(driver.ended[second]?.counts.ok == 2)

@@ -228,9 +228,10 @@ import Testing
     for _ in 0..<2 {
       driver.take(.nodeGone(name: driver.open[0].node))
     }
-    #expect(driver.open.count == 1)
+    // One task runs, and one waits at a gate.
+    #expect(driver.sent() == 2)
     for name in ["a", "b", "c"] { driver.node(name) }
-    #expect(driver.open.count == 1)
+    #expect(driver.sent() == 2)
     let shard = driver.open[0]
     driver.take(.attempts(shard.id, [AttemptResult(index: Int(shard.entries[0].index), outcome: .ok([]))]))
     driver.end(shard, .finished)

@@ -68,10 +68,10 @@ import Testing
   @Test("new tasks for workers fill the free slots before any waits on a busy node", arguments: [3, 8, 10])
   func busyWorkers(tasks: Int) {
     var driver = Driver()
-    for name in ["a", "b"] { driver.gatedNode(name, workers: ["w": 4]) }
+    for name in ["a", "b"] { driver.httpNode(name, workers: ["w": 4]) }
     _ = driver.batch(of: 8, type: "w")
     for shard in driver.open { driver.hold(shard, .capacity, started: shard.entries.count) }
-    for name in ["c", "d"] { driver.gatedNode(name, workers: ["w": 4]) }
+    for name in ["c", "d"] { driver.httpNode(name, workers: ["w": 4]) }
     let id = driver.batch(of: tasks, type: "w")
     let started = ["c", "d"].map { min(4, driver.sent(to: $0, of: id)) }
     #expect(driver.sent(of: id) == tasks)

@@ -39,7 +39,7 @@ private struct Bench {
     let end: AttemptResult
   }
 
-  var driver = Driver()
+  var driver = Driver(acknowledges: false)
   var nodes: [String: VirtualNode] = [:]
   /// The results that the coordinator has not received yet, by node and in order of arrival.
   private var pendingResults: [String: ArraySlice<PendingResult>] = [:]
@@ -54,7 +54,7 @@ private struct Bench {
     driver.recounts = false
     for name in nodes.keys.sorted() {
       pendingResults[name] = []
-      driver.gatedNode(name, capacity: capacity)
+      driver.httpNode(name, capacity: capacity)
     }
   }
 
@@ -116,9 +116,9 @@ private struct Bench {
 @Suite struct SchedulerWindowTests {
   @Test("tasks that a node holds do not shrink its window; a late acknowledgement does", arguments: [true, false])
   func held(isHeld: Bool) throws {
-    var driver = Driver()
+    var driver = Driver(acknowledges: false)
     driver.recounts = false
-    driver.gatedNode("a")
+    driver.httpNode("a")
     _ = driver.batch(of: 40_000)
     for _ in 0..<3 {
       let shards = driver.open

@@ -9,7 +9,7 @@ import Testing
 
   /// Sends a batch of three worker tasks to a node in one shard.
   private mutating func sendThree(attempts: Int = 1) throws -> (UUIDv7, Shard) {
-    driver.gatedNode("n", workers: ["w": 10])
+    driver.httpNode("n", workers: ["w": 10])
     let batch = driver.batch(of: 3, type: "w", attempts: attempts)
     try #require(driver.open.count == 1)
     return (batch, driver.open[0])

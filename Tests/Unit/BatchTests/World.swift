@@ -219,6 +219,7 @@ extension World {
     }
     if chance(5) { return later(soon(500), .input(.shardEnded(shard.id, .refused(retryAfter: .milliseconds(3))))) }
     if chance(5) { return later(soon(500), .input(.shardEnded(shard.id, .notSent))) }
+    later(soon(500), .input(.held(shard.id, [])))
     let breaksAfter: Duration? = chance(10) ? soon(3_000) : nil
     var last = Duration.zero
     for entry in shard.entries {

@@ -179,7 +179,11 @@ final class FakeShard {
   }
 
   private func send(_ text: String) {
-    if !isOpen { exchange.startStream(status: 200, headers: ["Content-Type": "application/x-ndjson"]) }
+    if !isOpen {
+      exchange.startStream(status: 200, headers: ["Content-Type": "application/x-ndjson"])
+      // The start report that acknowledges the shard.
+      exchange.write(Array((#"{"held":[]}"# + "\n").utf8))
+    }
     isOpen = true
     exchange.write(Array((text + "\n").utf8))
   }

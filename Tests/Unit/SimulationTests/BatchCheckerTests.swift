@@ -50,12 +50,6 @@ struct BatchCheckerTests {
     try expect("retry-after", .ignoresRetryAfter, nodes: 1) { _ in try BatchScenario(name: "long", text: text) }
   }
 
-  @Test("limits: the scheduler does not receive the limits, and the nodes are too old to enforce them")
-  func limits() throws {
-    let text = "released 100%\nat 0.1s submit 60\nat 0.2s submit 60\nuntil 5s"
-    try expect("limits", .ignoresLimits) { _ in try BatchScenario(name: "released", text: text) }
-  }
-
   @Test(
     "arrivals: redirects or delayed requests bypass the rate limiter, or a lease moves without its usage",
     arguments: [PlantedBatchFault.ignoresRedirects, .startsUnchecked, .forgetsHandovers])

@@ -24,22 +24,15 @@ struct BatchSimulationTests {
   @Test("additions that share commits survive a pause, a cancellation, a full disk and crashes, on up to 40 seeds")
   func producers() throws { try expectSuccess("producers", Seeds.of(1...40).map { ($0, 3) }) }
 
-  @Test("a node that restarts as a release without a rate limiter accepts no shard that relies on one")
-  func rollback() throws { try expectSuccess("chaos", [(76, 3)]) }
-
   @Test(
     "seeds that once failed a checker pass",
     arguments: [
-      // A draining node's rate limiter returns its tasks, and they go to a node that has no rate limiter.
-      ("chaos", 595, 3),
       // A shard of a crashed node outlives the last batch.
       ("chaos", 896, 3), ("side-by-side", 63, 4), ("side-by-side", 243, 4),
       // A power failure corrupts the journal record that marks a POST as never delivered.
       ("power", 421, 3), ("power", 181, 3),
-      // Two limits on one key exceed the lower one together, while a third is higher.
-      ("upgrade", 700_355, 5), ("upgrade", 4_200_410, 5),
-      // A task's deadline frees its slot while an older node still runs it.
-      ("upgrade", 4_200_359, 5),
+      // A harmless task is on six killed nodes, and is rejected.
+      ("spot", 9_100_034, 6),
     ])
   func regressions(_ name: String, _ seed: Int, _ nodes: Int) throws { try expectSuccess(name, [(seed, nodes)]) }
 

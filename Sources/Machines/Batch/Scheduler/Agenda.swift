@@ -19,14 +19,10 @@ struct Agenda: Sendable {
     case retired(BatchID)
     case resumed(BatchID)
     case reprioritized(BatchID)
-    case limitsChanged(BatchID)
     /// Some of the batch's tasks were running on a node when the node failed.
     case hasLosses(BatchID)
     /// The batch has queued tasks that are suspected of crashing nodes.
     case hasSuspects(BatchID)
-    /// The shard went to a node of an older release, which does not acknowledge shards. Its tasks count as started if
-    /// the node reports nothing within a timeout.
-    case awaitsStartReport(ShardID)
     /// A `Retry-After` from this node has paused the key.
     case keyPaused(TaskKey, by: NodeID)
     /// The node should get fewer kinds of task, because it keeps failing one kind or cannot write to a store. The
@@ -96,8 +92,6 @@ enum SchedulerTimer: Sendable {
   case routing
   /// Continue dispatching to the nodes that were postponed.
   case dispatch
-  /// Count the tasks of unacknowledged shards on older nodes as started.
-  case startReportTimeout
   /// Look for tasks that have waited on a node for too long and should be moved.
   case review
 }

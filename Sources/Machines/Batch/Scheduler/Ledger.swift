@@ -6,7 +6,7 @@ import Messages
 ///
 /// - A **lane** is a FIFO queue of one batch's tasks that are scheduled alike.
 /// - A **key** is a host or custom string by which tasks are rate limited and routed.
-/// - A node's **gate** enforces those limits on the node. Nodes of older releases have none.
+/// - A node's **gate** enforces those limits on the node.
 /// - A node's **credit** is the number of additional tasks that it can be sent.
 /// - A **copy** is a hedged duplicate of a slow task, sent to a second node.
 /// - A **loss** is a node failure while the task was on that node. After repeated losses the task is a **suspect**.
@@ -18,7 +18,7 @@ struct Ledger: Sendable {
   var batches = BatchTable()
   var nodes: NodeTable
   var keys = KeyTable()
-  var shards = ShardTable(vacant: ShardState(batch: .none, node: .none, hasGate: false, at: .zero))
+  var shards = ShardTable(vacant: ShardState(batch: .none, node: .none, at: .zero))
   /// Detects nodes that cannot reach hosts that other nodes can reach.
   var outliers: OutlierDetector
   /// The nodes that are barred from some kinds of task, because they keep failing them.
@@ -148,9 +148,7 @@ struct Ledger: Sendable {
 
   /// Creates an empty shard. The caller fills it with `assign`, and then calls `commit`.
   mutating func openShard(of batch: BatchID, on node: NodeID) -> ShardID {
-    let hasGate = nodes[node].report.enforcesLimits
-    let process = nodes[node].process
-    return shards.insert(ShardState(batch: batch, node: node, hasGate: hasGate, process: process, at: now))
+    shards.insert(ShardState(batch: batch, node: node, process: nodes[node].process, at: now))
   }
 
   /// Moves the first tasks of a lane into a shard.
@@ -200,7 +198,7 @@ struct Ledger: Sendable {
     if task.hasLosses { nodes[shards[shard].node].crashes.mark(1) }
     if let key = apply(Transition(from: nil, to: .sent), profile, shard) {
       keys.setExample(index, in: batch, of: key)
-      if let limit = profile.limit { keys[key].limiter.assumeStart(limit, hasGate: shards[shard].hasGate, at: now) }
+      if let limit = profile.limit { keys[key].limiter.assumeStart(limit, at: now) }
     }
     return Shard.Entry(index: UInt32(index), attempt: task.attempts + 1, isRepeatable: task.isRepeatable)
   }
@@ -216,7 +214,6 @@ struct Ledger: Sendable {
     let node = shards[shard].node
     nodes[node].shardOpened(tasks: entries.count, at: now)
     shards[shard].fill(entries, unacknowledgedTasks: nodes[node].window.unacknowledged)
-    if !shards[shard].hasGate { agenda.add(.awaitsStartReport(shard)) }
     return Shard(id: shard, node: nodes[node].name, batch: batches[shards[shard].batch].id, entries: entries)
   }
 
@@ -237,7 +234,7 @@ struct Ledger: Sendable {
     let batch = shards[shard].batch
     keys.setExample(Int(last.index), in: batch, of: key)
     guard let limit = profile.limit else { return key }
-    keys[key].limiter.charge(transition.tasks, limit, hasGate: shards[shard].hasGate, at: now)
+    keys[key].limiter.charge(transition.tasks, limit, at: now)
     // Journal the interval of a slow rate limit, so that a restarted coordinator still obeys it.
     if let rate = limit.ratePerSecond, case let interval = Duration(secondsClamped: 1 / rate),
       interval >= SchedulerLimits.minJournaledInterval, let start = keys[key].limiter.lastStart
@@ -293,10 +290,7 @@ struct Ledger: Sendable {
   /// Refunds the rate limit charge of a task that its node's gate never started.
   mutating func refund(_ index: Int, of shard: ShardID) {
     let profile = profile(of: lane(of: index, in: shards[shard].batch))
-    guard shards[shard].hasGate, let limit = profile.limit, let key = profile.target.effectiveKey.flatMap(keys.id(of:))
-    else {
-      return
-    }
+    guard let limit = profile.limit, let key = profile.target.effectiveKey.flatMap(keys.id(of:)) else { return }
     keys[key].limiter.refund(limit, at: now)
   }
 
@@ -310,7 +304,7 @@ struct Ledger: Sendable {
     if nodes[node].hasWorkers, case let type = nodes[profile.type].name {
       nodes[node].apply(transition, toWorker: type)
     }
-    return keys.apply(transition, profile, on: node, hasGate: shards[shard].hasGate, at: now)
+    return keys.apply(transition, profile, on: node, at: now)
   }
 
   // MARK: Failed attempts

@@ -8,20 +8,18 @@ import Messages
 /// holds the scheduler's tables:
 /// - `ShardPlanner` sends shards as nodes have capacity, and alternates fairly between batches. Its `Router` assigns
 ///   each key a preferred node, and parks the lanes that `Admission` does not allow to send yet.
-/// - `StartTracker` applies the nodes' reports of which tasks have started. `Recaller` takes back tasks that are held
-///   (still waiting to start) on a node.
+/// - A node's `StartReport` says which tasks have started. `Recaller` takes back tasks that are held (still waiting to
+///   start) on a node.
 /// - `Settlement` turns finished attempts and shards into results and retries.
 /// - `Hedger` duplicates slow tasks (stragglers), and `Quarantine` finds tasks that crash nodes.
 /// - `OutlierDetector` ejects nodes that cannot reach hosts, `Suspender` suspends nodes that fail one kind of task, and
 ///   `Prober` tests whether such nodes have recovered. `NodePreference` steers tasks away from these nodes, and from
 ///   nodes whose download store has failed.
 ///
-/// The nodes enforce rate and concurrency limits. The scheduler only bounds how many tasks wait on a node for a limit,
-/// and paces tasks itself for nodes of older releases.
+/// The nodes enforce rate and concurrency limits. The scheduler only bounds how many tasks wait on a node for a limit.
 package struct Scheduler: Sendable {
   private(set) var ledger: Ledger
   private var planner = ShardPlanner()
-  private var starts = StartTracker()
   private var recaller = Recaller()
   private var settlement: Settlement
   private var suspender: Suspender
@@ -59,7 +57,6 @@ package struct Scheduler: Sendable {
     handleEvents()
     planner.route(&ledger)
     if !isGrouping { dispatch() }
-    starts.arm(&ledger)
     if let due = ledger.timers.takeWakeupRequest() { ledger.effects.append(.wake(at: due)) }
     assert(Audit.smallBatchesAreConsistent(ledger), "the scheduler's counts do not match its tasks")
   }
@@ -155,11 +152,8 @@ package struct Scheduler: Sendable {
       case .review: isReviewDue = true
       case .routing: planner.resumeRouting()
       case .dispatch: planner.resumeDispatch(&ledger)
-      // This timer only wakes the scheduler. The timeouts are handled below.
-      case .startReportTimeout: break
       }
     }
-    for batch in starts.expireReportTimeouts(&ledger) { hedger.watch(batch, &ledger) }
     ledger.keys.expireDebts(at: ledger.now)
   }
 
@@ -179,14 +173,13 @@ package struct Scheduler: Sendable {
       case .retired: break
       case .hasLosses(let batch): quarantine.watchLosses(of: batch)
       case .hasSuspects(let batch): quarantine.add(batch)
-      case .awaitsStartReport(let shard): starts.startReportTimeout(of: shard, ledger)
       case .keyPaused(let key, let node): recaller.keyPaused(key, by: node, &ledger)
       case .lastBatchEnded(let constraint, let errors):
         suspender.lastBatchEnded(with: constraint, errors: errors, ledger)
       case .demoted(let node):
         recaller.evacuate([node], &ledger)
         planner.handle(.nodesChanged(opened: false), &ledger)
-      case .nodesChanged, .resumed, .reprioritized, .limitsChanged: planner.handle(event, &ledger)
+      case .nodesChanged, .resumed, .reprioritized: planner.handle(event, &ledger)
       }
     }
   }
@@ -300,7 +293,7 @@ package struct Scheduler: Sendable {
   /// Applies a node's report of which of a shard's tasks are still held there.
   private mutating func applyStartReport(_ held: [HeldTask], of shard: ShardID) {
     guard ledger.shards.contains(shard) else { return }
-    starts.apply(held, to: shard, &ledger)
+    StartReport.apply(held, to: shard, &ledger)
     recaller.inspect(held, of: shard, &ledger)
     hedger.watch(ledger.shards[shard].batch, &ledger)
   }
@@ -316,7 +309,9 @@ package struct Scheduler: Sendable {
     }
     // A node sends no acknowledgement for a shard that finishes before the acknowledgement is due, so the shard's last
     // result counts as the acknowledgement.
-    if ledger.shards[shard].remaining == 0, results.last?.isComplete == true { starts.apply([], to: shard, &ledger) }
+    if ledger.shards[shard].remaining == 0, results.last?.isComplete == true {
+      StartReport.apply([], to: shard, &ledger)
+    }
     if ledger.nodes[node].hasWorkers { recaller.scheduleReview(&ledger) }
     hedger.watch(batch, &ledger)
     ledger.endIfDone(batch)

@@ -91,13 +91,10 @@ package struct NodeReport: Sendable, Equatable {
   /// The subset of `taskTypes` whose tasks are safe to run more than once.
   package var repeatableTypes: [String] = []
   package var tags: [String: String] = [:]
-  /// Whether the node enforces rate and concurrency limits itself, and acknowledges shards. Nodes of older releases do
-  /// neither.
-  package var enforcesLimits = false
   /// An ID that changes each time the node starts. It is set only in a report that the node has just sent, because the
   /// scheduler takes it as proof that this process is alive.
   package var process: UInt64?
-  /// The ID of the node's `ShardHistory` (its record of accepted shards). Nodes of older releases have none.
+  /// The ID of the node's `ShardHistory` (its record of accepted shards).
   package var shardHistory: UInt64?
 
   package init(

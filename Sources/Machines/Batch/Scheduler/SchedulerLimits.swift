@@ -58,9 +58,6 @@ enum SchedulerLimits {
   static let shardsInWindow = 3
   /// A node that was idle for this long starts again with the initial window.
   static let windowIdleTimeout: Duration = .seconds(1)
-  /// Nodes of older releases do not acknowledge shards, but report held tasks within 250 ms. If no report arrives
-  /// within this time, their tasks count as started.
-  static let startReportTimeout: Duration = .milliseconds(400)
 
   // MARK: Queues on nodes
 
@@ -79,7 +76,7 @@ enum SchedulerLimits {
 
   // MARK: Keys
 
-  /// For a node without a gate, the largest burst is the number of tasks that the rate limit allows in this time, but
+  /// Of tasks that must start on arrival, the largest burst is the number that the rate limit allows in this time, but
   /// at least one.
   static let limitBurst: Duration = .milliseconds(20)
   /// The scheduler tracks the highest rate limit in use for each key. A limit still counts as in use for this long

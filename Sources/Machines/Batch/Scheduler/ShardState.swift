@@ -6,8 +6,6 @@ struct ShardState: Sendable {
   /// This ID may be stale once `remaining` is 0, because the batch may have ended.
   let batch: BatchID
   let node: NodeID
-  /// Whether the node enforces rate and concurrency limits itself, and acknowledges shards.
-  let hasGate: Bool
   /// The node process that the shard was sent to; nil if the node had not reported its process ID.
   let process: ProcessTag?
   /// Whether gossip declared the node dead while the shard was open.
@@ -34,10 +32,9 @@ struct ShardState: Sendable {
   private var delayedStarts: [Int: Instant] = [:]
   private var latestDelayedStart = Instant.zero
 
-  init(batch: BatchID, node: NodeID, hasGate: Bool, process: ProcessTag? = nil, at now: Instant) {
+  init(batch: BatchID, node: NodeID, process: ProcessTag? = nil, at now: Instant) {
     self.batch = batch
     self.node = node
-    self.hasGate = hasGate
     self.process = process
     sentAt = now
   }

@@ -10,7 +10,7 @@ package import Messages
 package struct BrokerMachine: Sendable {
   package enum Input: Sendable {
     /// A node that is a cluster member has reported its load.
-    case nodeSeen(String, at: Authority, supportsLeases: Bool)
+    case nodeSeen(String, at: Authority)
     case nodeGone(String)
     /// A batch's priority or rate limits must reach this node, or all nodes if `node` is nil.
     case override(BatchOverride, node: String?)
@@ -93,14 +93,7 @@ package struct BrokerMachine: Sendable {
 
   package mutating func handle(_ input: Input, at now: Instant, into effects: inout [Effect]) {
     switch input {
-    case .nodeSeen(let name, let authority, let supportsLeases):
-      if supportsLeases {
-        connect(name, to: authority, at: now, into: &effects)
-      } else {
-        // A node that is too old to support leases holds none, so adoption need not wait for it.
-        markGone(name)
-        markAdopted(name, at: now, into: &effects)
-      }
+    case .nodeSeen(let name, let authority): connect(name, to: authority, at: now, into: &effects)
     case .nodeGone(let name): markGone(name)
     case .override(let override, let node):
       for number in node.map({ [linksByMember[$0]].compactMap(\.self) }) ?? links.keys.sorted() {

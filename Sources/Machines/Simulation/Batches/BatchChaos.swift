@@ -51,15 +51,14 @@ private struct BatchChaos {
   /// half of all scenarios have no random network errors.
   private mutating func addBackgroundConditions() {
     if Bool.random(using: &generator) {
-      // `poison` (tasks that crash their node) and `released` (nodes of an older release) get their own rates below.
-      for chance in BatchScenario.Chance.allCases where chance != .poison && chance != .released {
+      // `poison` (tasks that crash their node) gets its own rate below.
+      for chance in BatchScenario.Chance.allCases where chance != .poison {
         add("\(chance) \(Int.random(in: 0...8, using: &generator))%", at: .zero)
       }
     }
     if Int.random(in: 0..<6, using: &generator) == 0 { add("poison 2%", at: .zero) }
     // `renamed` is the chance that a restarted coordinator has a new name.
     if Int.random(in: 0..<3, using: &generator) == 0 { add("renamed 60%", at: .zero) }
-    if Int.random(in: 0..<5, using: &generator) == 0 { add("released 50%", at: .zero) }
     if Bool.random(using: &generator) { add("latency 1ms 50ms", at: .zero) }
     if Bool.random(using: &generator) { add("sync 5ms 80ms", at: .zero) }
     add("drift \(Int.random(in: 0...3, using: &generator))%", at: .zero)

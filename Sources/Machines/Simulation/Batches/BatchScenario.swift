@@ -85,10 +85,10 @@ package struct BatchScenario: Sendable {
   /// - A result arrives twice (`doubles`), or after its request has ended (`late`).
   /// - An attempt is very slow (`straggles`), has a slow DNS lookup (`lookups`), or crashes its node (`poison`).
   /// - The response to a submission (`unanswered`) or a gossip datagram (`lost`) is lost.
-  /// - A coordinator restarts under a new name (`renamed`), or a node runs an older release (`released`).
+  /// - A coordinator restarts under a new name (`renamed`).
   package enum Chance: String, CaseIterable, Sendable {
     case breaks, refuses, unreached, garbles, doubles, late, partial, straggles, unanswered, poison, lost, renamed
-    case lookups, released
+    case lookups
   }
 
   package var name: String

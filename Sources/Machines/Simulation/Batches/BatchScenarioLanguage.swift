@@ -13,7 +13,6 @@ extension BatchScenario {
       poison 5%                tasks of later batches that crash their node
       renamed 5%               coordinator starts that use a new name
       lookups 5%               DNS lookups that take up to 3 s
-      released 50%             nodes that run a version without leases; chosen again at each restart
       lost 5%                  gossip datagrams that are lost
       latency 1ms 20ms         minimum and maximum network latency; `sync 1ms 8ms`: disk latency
       coordinators 2           coordinators, each with its own disk (default 1); they get the batches

@@ -165,10 +165,6 @@ extension BatchWorld {
     checkers.grace.forget(shard, of: number)
     let wireID = UUIDv7(at: wallClock, using: &generator)
     if let coordinator {
-      // A legacy node runs an older release and enforces no limits, so the coordinator must enforce them when it sends.
-      if coordinator.legacyNodes.contains(shard.node) {
-        checkers.limits.sent(shard, batches[number].tasks, at: coordinator.clock.reading(at: now))
-      }
       checkers.retryAfters.sent(wireID, during: coordinator.life)
       checkers.takeovers.recordOwnership(shard, of: number, during: coordinator.life)
     }

@@ -5,17 +5,12 @@ import Messages
 /// Performs the steps of a scenario: submits batches, injects faults, and repairs everything at the end.
 ///
 /// A seat holds one coordinator and its disk across restarts. A `life` is the number of one node or coordinator
-/// process. A gate is a node's rate limiter, which nodes of an older release (`.released`) lack. `fault` is a bug
-/// planted on purpose to test an invariant checker.
+/// process. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   mutating func perform(_ action: BatchScenario.Action) {
     defer { observeOutages() }
     switch action {
     case .chance(.lost, let share): membership.network.loss = share
-    case .chance(.released, let share):
-      chances[.released] = share
-      // At the start, this applies to all nodes at once. Later, it applies to each node when it restarts.
-      if now == .zero { for node in nodes.indices { nodes[node].enforcesLimits = !happens(.released) } }
     case .chance(let chance, let share): chances[chance] = share
     case .latency(let range):
       latency = range
@@ -128,6 +123,7 @@ extension BatchWorld {
   /// Ends a node's process. Attempts that were running may already have had side effects.
   mutating func endProcess(_ node: Int) {
     for run in nodes[node].sortedRuns { recordSideEffects(of: run) }
+    checkers.throughput.nodeLost(with: nodes[node].sortedRuns)
     nodes[node].die()
     if fault == .reusesHistoryID { nodes[node].history = ShardHistory(id: 1) }
     checkers.grace.processEnded(on: node)
@@ -138,7 +134,6 @@ extension BatchWorld {
     nodes[node].isUp = true
     nodes[node].isHostGone = false
     nodes[node].remembersSince = now
-    nodes[node].enforcesLimits = !happens(.released)
     beginMembership(of: node)
   }
 
@@ -220,9 +215,6 @@ extension BatchWorld {
     chances = [:]
     membership.network.loss = 0
     for seat in seats.indices { seats[seat].disk.isFull = false }
-    // Tasks with adaptive limits can run only on a node of the current release, so restart one node to upgrade it.
-    let needsGate = batches.contains { $0.tasks.contains { $0.limit?.isAuto == true } }
-    if needsGate, !nodes.contains(where: \.enforcesLimits) { crash(0, isHostGone: false) }
     for node in nodes.indices {
       heal(node)
       restart(node)

@@ -31,7 +31,6 @@ extension BatchWorld {
     coordinator = VirtualCoordinator(
       life: seatOfLife.count, at: now, clock: clock, seed: generator.next(), fault: fault)
     assignIdentity(isFirst: isFirst)
-    checkers.limits.restarted()
     let ids = disk.batches
     let running = ids.compactMap { id in restore(id).map { (id: id, recovery: $0) } }
     let cancelled = Set(running.filter(\.recovery.isCancelled).map(\.id))

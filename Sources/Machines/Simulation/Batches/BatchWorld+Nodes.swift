@@ -87,23 +87,17 @@ extension BatchWorld {
     }
     let isSlow = nodes[node].slowness > 1 && generator.happens(0.5)
     let report = nodes[node].report(isSlow ? .slow : .open, to: currentSeat, fault)
-    eventQueue.plan(.report(node, life: life, report, enforcesLimits: nodes[node].enforcesLimits), at: now + delay())
+    eventQueue.plan(.report(node, life: life, report), at: now + delay())
   }
 
   /// Handles a node's response to a poll.
-  mutating func handleReport(_ report: NodeReport, of node: Int, enforcesLimits: Bool) {
+  mutating func handleReport(_ report: NodeReport, of node: Int) {
     guard coordinator?.polled.contains(node) == true else { return }
     if fault != .obeysAccusations { review(.responded(report.name, process: report.process)) }
     let state = coordinator?.review.state(of: report.name)
     guard state != .dead else { return }
-    if enforcesLimits {
-      coordinator?.legacyNodes.remove(report.name)
-    } else {
-      coordinator?.legacyNodes.insert(report.name)
-    }
-    feedBroker(.nodeSeen(report.name, at: Authority(host: report.name, port: 0), supportsLeases: enforcesLimits))
+    feedBroker(.nodeSeen(report.name, at: Authority(host: report.name, port: 0)))
     var report = report
-    report.enforcesLimits = enforcesLimits
     if state == .suspect { report.availability = .suspect }
     coordinator?.knownNodes[node] = VirtualCoordinator.KnownNode(report: report)
     // The scheduler takes a report with a process ID as proof that the process is alive. `setAvailability` resends the

@@ -91,12 +91,8 @@ extension BatchWorld {
     }
     // The node has already reported this shard as unknown, so the shard must not start.
     guard !nodes[node].denied.contains(request.wireID) else { return refuse(number, 409) }
-    if let history = shard.history {
-      // The shard is meant for one node process, which `history` identifies, so a restarted node rejects it. A node of
-      // an older release (`enforcesLimits` is false) rejects it too, because it cannot parse the request's first line.
-      guard nodes[node].enforcesLimits else { return refuse(number, 400) }
-      guard history == nodes[node].history.id else { return refuse(number, 409) }
-    }
+    // The shard is meant for one node process, which `history` identifies, so a restarted node rejects it.
+    if let history = shard.history, history != nodes[node].history.id { return refuse(number, 409) }
     let tasks = batchNumbers[shard.batch].map { batches[$0].tasks } ?? []
     var retained = VirtualShard(
       shard, seat: seat(ofLife: request.life), owner: identity(ofLife: request.life), life: request.life,
@@ -125,8 +121,7 @@ extension BatchWorld {
       // The shard's POST may still be in transit, and must be rejected if it arrives after this response.
       nodes[node].denied.insert(id)
       if fault == .forgivesDeaths { return refuse(number, 400) }
-      let canProve = nodes[node].enforcesLimits && fault != .provesNothing
-      let proof = canProve ? nodes[node].history.proof(ofMissing: id) : nil
+      let proof = fault == .provesNothing ? nil : nodes[node].history.proof(ofMissing: id)
       return refuse(number, 404, historySpan: now - nodes[node].remembersSince, proof: proof)
     }
     guard count <= retained.results.count else { return refuse(number, 400) }
@@ -153,10 +148,6 @@ extension BatchWorld {
     retained.results += Array(repeating: result, count: times)
     nodes[node].shards[shard] = retained
     guard let reader = retained.reader else { return sendLateResult(result, retained) }
-    // A node of an older release only occasionally lists the tasks that it has not started.
-    if !nodes[node].enforcesLimits, generator.happens(0.2) {
-      sendToCoordinator(.held(nodes[node].held(of: shard, at: now)), on: reader)
-    }
     for _ in 0..<times { sendToCoordinator(.results([result]), on: reader) }
     if retained.unfinished.isEmpty { sendToCoordinator(.ended(.complete), on: reader) }
   }

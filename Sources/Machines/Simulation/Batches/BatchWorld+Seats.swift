@@ -50,7 +50,7 @@ extension BatchWorld {
     case .cancelResponded(_, let life), .wake(let life, _), .journal(let life, _), .committed(let life),
       .retryDisk(let life), .review(let life), .challenge(_, let life, _),
       .dispatchInput(let life, _), .listShards(_, let life, _), .cancels(_, let life, _, _, _), .poll(_, let life),
-      .report(_, let life, _, _):
+      .report(_, let life, _):
       seat(ofLife: life)
     case .arrives(let number), .messageArrives(let number, _), .fails(let number, _), .garbles(let number),
       .idleTimeout(let number, _):

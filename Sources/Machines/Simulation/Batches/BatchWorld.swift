@@ -76,7 +76,7 @@ struct BatchWorld {
     /// The coordinator polls the node for its load.
     case poll(Int, life: Int)
     /// The node's response to a poll reaches the coordinator.
-    case report(Int, life: Int, NodeReport, enforcesLimits: Bool)
+    case report(Int, life: Int, NodeReport)
     /// The node's gossip resumes after a pause.
     case gossipResumes(Int)
     /// A draining node checks whether it can leave the cluster.
@@ -272,8 +272,7 @@ struct BatchWorld {
     case .returnUnstartedTasks(let node, let shard): handBack(on: node) { $0.shard == shard }
     case .loop(let node, let life, let event): if nodes[node].life == life { handle(event, on: node) }
     case .poll(let node, let life): if isCurrentLife(life) { poll(node) }
-    case .report(let node, let life, let report, let enforcesLimits):
-      if isCurrentLife(life) { handleReport(report, of: node, enforcesLimits: enforcesLimits) }
+    case .report(let node, let life, let report): if isCurrentLife(life) { handleReport(report, of: node) }
     case .gossipResumes(let node): resumeMembership(of: node)
     case .restartAfterCrash(let node, let life): restart(node, life: life)
     case .leave(let node, let life): if nodes[node].life == life { leave(node) }

@@ -112,6 +112,5 @@ extension BatchScenario {
       "fleet 8 3\nrepeats none\nthroughput 1.6/s\nat 3s star\nat 3s mute a\nat 4s work 24 14s\nat 5s work 24 14s\n"
         + "until 6s"
     ),
-    ("upgrade", "released 60%\n" + submissions + "at 0.3s fetch 30 20/s,4\nat 1s drain a\nat 3s restart a\nuntil 6s"),
   ]
 }

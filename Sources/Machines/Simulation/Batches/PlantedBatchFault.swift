@@ -15,8 +15,7 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case dropsRequestFailures
   /// The scheduler is woken repeatedly for no reason.
   case wakesSpuriously
-  /// The scheduler does not receive the tasks' rate and concurrency limits. This affects only nodes of an older
-  /// release, which do not enforce limits themselves.
+  /// The scheduler does not receive the tasks' rate and concurrency limits. The nodes must still enforce them.
   case ignoresLimits
   /// Nodes prefer the first coordinator, report double capacity to it, and hide the other coordinators from it.
   case favorsFirstCoordinator

@@ -133,8 +133,6 @@ final class VirtualCoordinator {
   var liveNodes: Set<Int> = []
   /// Holds back gossip that a node is suspect or dead while the node responds to polls.
   var review = AccusationReview(probeInterval: .seconds(1))
-  /// The names of the nodes that, by their latest report, run an older release that does not enforce limits.
-  var legacyNodes: Set<String> = []
 
   init(life: Int, at now: Instant, clock: VirtualClock, seed: UInt64, fault: PlantedBatchFault?) {
     self.life = life

@@ -176,6 +176,7 @@ extension FailoverWorld {
     nodes[node].shards[id] = .init(batch: shard.batch, epoch: exchange.sender.epoch, indexes: indexes, reader: exchange)
     nodes[node].history.record(id)
     emit(.accepted(after: nil), on: exchange, from: node)
+    emit(.held([]), on: exchange, from: node)
     for index in indexes {
       heap.plan(.arrives(TaskID(batch: shard.batch, index: index)), at: time(upTo: 50))
       let endTime = time(upTo: 900) + .milliseconds(50)
@@ -195,6 +196,7 @@ extension FailoverWorld {
     emit(.ended(.broken(reason: "another request took its place", isRefused: false)), on: stored.reader, from: node)
     nodes[node].shards[id]?.reader = exchange
     emit(.accepted(after: nil), on: exchange, from: node)
+    emit(.held([]), on: exchange, from: node)
     if count < stored.results.count { emit(.results(Array(stored.results[count...])), on: exchange, from: node) }
     if stored.results.count == stored.indexes.count { emit(.ended(.complete), on: exchange, from: node) }
   }

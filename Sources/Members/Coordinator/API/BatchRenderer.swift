@@ -167,8 +167,6 @@ final class BatchRenderer {
       writer.member("detail", refusal)
     } else if let remedy = progress.missingStore {
       writer.member("detail", remedy)
-    } else if progress.needsNewerNode {
-      writer.member("detail", "no available node supports an adaptive limit; upgrade one, or set a fixed limit")
     }
     if !progress.missingTaskTypes.isEmpty { writer.member("missing_task_types", progress.missingTaskTypes) }
     // The tasks need a task type or node tags (`where`) that no reachable node has.

@@ -132,7 +132,6 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
       coordinators: load.coordinators, taskTypes: load.taskTypes, workerSlots: load.workerSlots)
     if !authenticatesClients { report.taskTypes.removeAll { $0 == ShippedCode.taskType } }
     report.connectionsPerHost = load.connectionsPerHost
-    report.enforcesLimits = true
     report.shardHistory = load.shardHistory
     report.repeatableTypes = load.repeatableTypes
     report.tags = tags.all
@@ -143,7 +142,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   func nodeSeen(_ report: NodeReport, at authority: Authority) {
     guard fencing.admits(report, at: authority) else { return }
     transport.updateSender()
-    leases.feed(.nodeSeen(report.name, at: authority, supportsLeases: true))
+    leases.feed(.nodeSeen(report.name, at: authority))
     let isNew = nodes.authorities.updateValue(authority, forKey: report.name) == nil
     if isNew || query({ $0.awaitsReturn(of: report.name) }) { mark(.nodeJoined, report.name) }
     feed(.node(report))

@@ -72,7 +72,7 @@ import Testing
     arguments: ["http", "flow", "echo"])
   func withheld(_ type: String) {
     var fleet = Fleet.withEjectedNode()
-    for name in ["a", "b", "c"] { fleet.driver.gatedNode(name, capacity: 10) }
+    for name in ["a", "b", "c"] { fleet.driver.httpNode(name, capacity: 10) }
     let batch = fleet.run(Fleet.hosts(100..<160).map { type == "echo" ? nil : $0 }, type: type, attempts: 1)
     #expect(fleet.ok(batch) == 60 && Set(fleet.nodes(of: batch)) == ["a", "b"])
   }
@@ -90,7 +90,7 @@ import Testing
     "a task that only the ejected node can run goes there, with one free unsent attempt", arguments: [false, true])
   func refund(wasSent: Bool) {
     var fleet = Fleet.withEjectedNode()
-    fleet.driver.gatedNode("c", workers: ["rare": 1])
+    fleet.driver.httpNode("c", workers: ["rare": 1])
     fleet.breakNodes("c", with: Fleet.failure(acted: wasSent))
     let batch = fleet.run([100], type: "rare", attempts: 2)
     #expect(fleet.nodes(of: batch).count == (wasSent ? 2 : 3) && fleet.driver.ends[batch]?[0]?.first?.attempts == 2)
@@ -152,7 +152,7 @@ import Testing
       switch Int.random(in: 0..<8, using: &random) {
       case 0: fleet.driver.take(.nodeGone(name: name))
       case 1: fleet.driver.node(name, [.slow, .draining].randomElement(using: &random)!, types: ["http", "flow"])
-      case 2, 3: fleet.driver.gatedNode(name, capacity: 8)
+      case 2, 3: fleet.driver.httpNode(name, capacity: 8)
       case 4:
         let isHang = Bool.random(using: &random)
         let isExcused = Bool.random(using: &random)
@@ -165,7 +165,7 @@ import Testing
       for _ in 0..<Int.random(in: 0..<20, using: &random) { fleet.step() }
     }
     fleet.breakNodes("a")
-    for name in names { fleet.driver.gatedNode(name, capacity: 8) }
+    for name in names { fleet.driver.httpNode(name, capacity: 8) }
     for batch in batches { fleet.finish(batch) }
     #expect(fleet.driver.ended.count == batches.count)
   }

@@ -11,7 +11,7 @@ struct Fleet {
   private var hosts: [UUIDv7: [HostAddress?]] = [:]
 
   init(_ names: [String] = ["a", "b", "c"], capacity: Int = 10_000) {
-    for name in names { driver.gatedNode(name, capacity: capacity) }
+    for name in names { driver.httpNode(name, capacity: capacity) }
   }
 
   /// Three nodes, of which `c` is ejected.

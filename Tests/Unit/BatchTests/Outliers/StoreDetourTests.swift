@@ -38,7 +38,7 @@ import Testing
 
   @Test("a node is avoided only for its failed store, until a minute passes, a resume or a restart", arguments: 0..<3)
   mutating func exclusion(end: Int) {
-    var report = fleet.driver.gatedReport("c")
+    var report = fleet.driver.httpReport("c")
     report.process = 1
     fleet.driver.take(.node(report))
     fleet.breakNodes("c", with: Self.full())

@@ -44,7 +44,7 @@ struct Farm {
     var endsAt = Instant.distantFuture
   }
 
-  var driver = Driver()
+  var driver = Driver(acknowledges: false)
   var run: (Attempt) -> Run = { _ in .good }
   private(set) var attempts: [Attempt] = []
   private let slots: Int
@@ -71,7 +71,7 @@ struct Farm {
 
   /// Reports a node process to the scheduler. Node `c` gets the tag `pool=y`, and all other nodes get `pool=x`.
   mutating func start(_ name: String, process: UInt64) {
-    var report = driver.gatedReport(name, workers: ["w": slots, "v": slots])
+    var report = driver.httpReport(name, workers: ["w": slots, "v": slots])
     report.process = process
     report.tags["pool"] = name == "c" ? "y" : "x"
     driver.take(.node(report))

@@ -76,7 +76,7 @@ struct LeaseProtocolTests {
     }
     for _ in 0..<20 {
       // Gossip is slow to notice the death, and the new process responds to load polls for both names.
-      world.feed(world.coordinator, .nodeSeen(dead.name, at: dead.authority, supportsLeases: true))
+      world.feed(world.coordinator, .nodeSeen(dead.name, at: dead.authority))
       world.submit(LeaseWorld.keys[0], to: world.nodes[0])
       world.run(for: 0.5)
     }
@@ -89,14 +89,14 @@ struct LeaseProtocolTests {
     let dead = world.nodes[0]
     world.stop(dead)
     for _ in 0..<40 {
-      world.feed(world.coordinator, .nodeSeen(dead.name, at: dead.authority, supportsLeases: true))
+      world.feed(world.coordinator, .nodeSeen(dead.name, at: dead.authority))
       world.run(for: 0.1)
     }
     world.startNode("new", at: dead.authority)
     var names: [String] = []
     world.onPoll = { names.append($0.node) }
     for name in [dead.name, "new", dead.name] {
-      world.feed(world.coordinator, .nodeSeen(name, at: dead.authority, supportsLeases: true))
+      world.feed(world.coordinator, .nodeSeen(name, at: dead.authority))
     }
     world.run(for: 0)
     #expect(names == ["new"])
@@ -159,7 +159,7 @@ struct LeaseProtocolTests {
   @Test func failingPollsBackOffAndAreReportedOnce() {
     var broker = BrokerMachine(seed: 1)
     var now = Instant.zero
-    var inputs = [BrokerMachine.Input.nodeSeen("a", at: Authority(host: "a", port: 1), supportsLeases: true)]
+    var inputs = [BrokerMachine.Input.nodeSeen("a", at: Authority(host: "a", port: 1))]
     var times: [Double] = []
     var causes: [String] = []
     var wakeup = Instant.zero

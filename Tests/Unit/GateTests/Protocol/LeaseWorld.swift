@@ -171,7 +171,7 @@ final class LeaseWorld {
       feed(coordinator, .nodeGone(name))
     }
     for node in nodes where node.hiddenUntil <= now && node.partitionedUntil <= now {
-      feed(coordinator, .nodeSeen(node.name, at: node.authority, supportsLeases: true))
+      feed(coordinator, .nodeSeen(node.name, at: node.authority))
       guard coordinator.members.updateValue(node, forKey: node.name) !== node else { continue }
       // A coordinator repeats a batch's override when it attaches to the node's shards again.
       for (batch, revision) in node.expectedOverrides.sorted(by: <) {

@@ -58,9 +58,9 @@ struct Recaller: Sendable {
     // If all of the key's tasks are HTTP tasks on the source node, its gate delays them all, so nothing is recalled.
     let isOnlyOnSource = ledger.keys[id].isConfined(
       to: source, outstanding: ledger.keys.activity(of: id).occupancy.outstanding)
-    if isOnlyOnSource, ledger.nodes.contains(source), ledger.nodes[source].report.enforcesLimits { return }
+    if isOnlyOnSource, ledger.nodes.contains(source) { return }
     for shard in ledger.shards.ids where ledger.shards[shard].unstarted > 0 {
-      let gateKnowsPause = ledger.shards[shard].node == source && ledger.shards[shard].hasGate
+      let gateKnowsPause = ledger.shards[shard].node == source
       let tasks = ledger.outstanding(in: shard).filter {
         let target = ledger.target(of: $0, in: ledger.shards[shard].batch)
         return target.key == key && !(gateKnowsPause && target.host != nil)

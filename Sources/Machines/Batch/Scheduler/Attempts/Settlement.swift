@@ -243,7 +243,7 @@ struct Settlement: Sendable {
     // been given its first limit by a change to the batch.
     let isExpected =
       ledger.shards[shard].endRecall(of: result.index) || !ledger.batches[batch].schedule.deadlinesByIndex.isEmpty
-      || ledger.batches[batch].hasChangedLimits && ledger.shards[shard].hasGate
+      || ledger.batches[batch].hasChangedLimits
     if !(isExpected && result.wasHandedBack) { blameNode(for: error, result.index, of: shard, &ledger) }
     if !result.wasHandedBack, !ledger.batches[batch].tasks[result.index].isOverdue {
       ledger.reportRetry(result.index, of: shard, result, error.json)

@@ -48,8 +48,7 @@ struct StoreDetours: Sendable {
     // - The store is not among the task's node requirements, so routing cannot avoid the node.
     // - No working node is left.
     guard task.isRepeatable || !error.mayHaveActed, ledger.nodes[profile.type].stores.contains(store),
-      NodePreference(profile.type, of: batch, target: profile.target, needsGate: profile.needsGate, ledger)
-        .hasWorkingNode
+      NodePreference(profile.type, of: batch, target: profile.target, ledger).hasWorkingNode
     else { return .exhausted(stopReason(error, store, on: node, profile.type, ledger)) }
     guard !task.isOverdue, !ledger.batches[batch].isCancelled else { return .failed }
     ledger.reportRetry(attemptResult.index, of: shard, attemptResult, error.json)

@@ -44,7 +44,12 @@ enum BatchControl {
     let age = Duration.milliseconds(adopted.wireID.time.milliseconds - ledger.batches[batch].id.time.milliseconds)
     ledger.shards[shard].adopt(sentAt: min(ledger.now, ledger.batches[batch].addedAt + max(.zero, age)))
     let entries = adopted.indexes.compactMap { ledger.assign(adopted: Int($0), to: shard) }
-    if let shard = ledger.commit(shard, entries) { ledger.effects.append(.attach(shard, wireID: adopted.wireID)) }
+    guard let attached = ledger.commit(shard, entries) else { return }
+    // A placeholder may never report. Until it does, its tasks must not fill the queues of their keys.
+    if ledger.nodes[ledger.shards[shard].node].report.availability == .suspect {
+      StartReport.apply([], to: shard, &ledger)
+    }
+    ledger.effects.append(.attach(attached, wireID: adopted.wireID))
   }
 
   static func addTasks(_ newTasks: consuming TaskTable, to batch: BatchID, _ ledger: inout Ledger) {
@@ -88,7 +93,6 @@ enum BatchControl {
     for key in limits.keys.sorted(by: { $0.hash < $1.hash }) {
       if let id = ledger.keys.id(of: key) { ledger.keys.markChanged(id) }
     }
-    ledger.agenda.add(.limitsChanged(batch))
   }
 
   /// Adds (`step` 1) or removes (`step` -1) the batch's outstanding tasks in the counts of the changed limits.

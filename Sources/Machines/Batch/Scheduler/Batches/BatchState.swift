@@ -146,9 +146,7 @@ struct BatchState: Sendable {
     if !changedLimits.isEmpty, let subject = lane.target.effectiveKey {
       limit = changedLimits[subject] ?? changedLimits[Self.wildcardKey] ?? limit
     }
-    return LaneProfile(
-      type: type, target: lane.target, port: lane.port, limit: limit == TaskLimit() ? nil : limit,
-      needsGate: limit?.isAuto == true || kind.limit?.isAuto == true)
+    return LaneProfile(type: type, target: lane.target, port: lane.port, limit: limit == TaskLimit() ? nil : limit)
   }
 
   /// Returns the index of the next task to send from a lane; nil if the lane is empty.

@@ -88,9 +88,6 @@ struct LaneProfile: Sendable {
   let port: UInt16
   /// The limit, including any change by the client; nil for no limit.
   let limit: TaskLimit?
-  /// Whether the tasks need a node that enforces limits itself. Tasks with an adaptive limit do, because nodes of older
-  /// releases cannot enforce such a limit and reject the task.
-  let needsGate: Bool
 }
 
 /// Counts of a batch's queued tasks, by the state of their lanes.

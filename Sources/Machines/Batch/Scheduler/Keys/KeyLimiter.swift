@@ -1,10 +1,10 @@
 import Clockwork
 import Messages
 
-/// How far ahead of their start time rate-limited tasks are sent to a node. This depends on whether the node has a
-/// gate, the component that holds tasks until their rate and concurrency limits allow them to start.
+/// How far ahead of their start time rate-limited tasks are sent to a node. They wait there at the gate, the component
+/// that holds tasks until their rate and concurrency limits allow them to start.
 enum Lookahead {
-  /// The node has no gate, so a task starts on arrival and the limit must hold at dispatch.
+  /// For a task that is useful only if it starts on arrival, so that the limit must allow it at dispatch.
   case none
   /// The node's gate enforces the limit, so dispatch only bounds how many tasks wait there. `pace` is how many seconds
   /// tasks may be sent ahead of the rate schedule. `queue` is the target length of the gate's queue, in seconds.
@@ -36,9 +36,6 @@ struct KeyLimiter: Sendable {
     var occupancy = Occupancy()
     /// The scheduled start of the last task that was sent, which may be in the future.
     var lastStart: Instant?
-    /// Like `lastStart`, but only for tasks sent to nodes without a gate. Those tasks start on arrival, so a refund
-    /// never moves `lastStart` before this time.
-    var ungatedStart: Instant?
     /// A count of reported starts that decays within about a second, and so approximates the starts per second.
     var recentStarts = 0.0
     /// When `recentStarts` was last updated.
@@ -171,22 +168,20 @@ struct KeyLimiter: Sendable {
   }
 
   /// Advances the rate schedule for tasks that are being sent.
-  mutating func charge(_ tasks: Int, _ limit: TaskLimit, hasGate: Bool, at now: Instant) {
+  mutating func charge(_ tasks: Int, _ limit: TaskLimit, at now: Instant) {
     guard let rate = limit.ratePerSecond else { return lastStart = max(lastStart ?? now, now) }
     let index = index(of: limit, at: now)
     let highest = highestRate(besides: rate, at: now)
     limitStates[index].lastStart = max(limitStates[index].due, now) + Self.seconds(Double(tasks - 1) / rate)
     lastStart = max(Self.due(after: lastStart, rate: highest), now) + Self.seconds(Double(tasks - 1) / highest)
-    if !hasGate { limitStates[index].ungatedStart = limitStates[index].lastStart }
   }
 
   /// Records a start at `now`, for tasks that an earlier coordinator charged to the limit and that may have just
   /// started.
-  mutating func assumeStart(_ limit: TaskLimit, hasGate: Bool, at now: Instant) {
+  mutating func assumeStart(_ limit: TaskLimit, at now: Instant) {
     let index = index(of: limit, at: now)
     limitStates[index].lastStart = max(limitStates[index].lastStart ?? now, now)
     lastStart = max(lastStart ?? now, now)
-    if !hasGate { limitStates[index].ungatedStart = limitStates[index].lastStart }
   }
 
   /// Undoes the charge for a task that a gate returned without starting it.
@@ -194,17 +189,9 @@ struct KeyLimiter: Sendable {
     guard let rate = limit.ratePerSecond, let index = limitStates.firstIndex(where: { $0.limit == limit }) else {
       return
     }
-    limitStates[index].lastStart = refunded(limitStates[index].lastStart, rate: rate)
-    lastStart = refunded(lastStart, rate: highestRate(besides: rate, at: now))
-  }
-
-  /// Moves `start` back by one interval of `rate`, but not before the latest start on a node without a gate.
-  private func refunded(_ start: Instant?, rate: Double) -> Instant? {
-    guard let start else { return nil }
-    let earlier = start + Self.seconds(-1 / rate)
-    guard let floor = limitStates.compactMap(\.ungatedStart).max() else { return earlier }
-    // The floor may come from another limit and be later than `start`, but a refund must never delay a start.
-    return min(start, max(earlier, floor))
+    limitStates[index].lastStart = limitStates[index].lastStart.map { $0 + Self.seconds(-1 / rate) }
+    let highest = highestRate(besides: rate, at: now)
+    lastStart = lastStart.map { $0 + Self.seconds(-1 / highest) }
   }
 
   /// Returns the limit's index in `limitStates`, and adds the limit if it is new.

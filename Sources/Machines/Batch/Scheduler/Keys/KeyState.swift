@@ -28,8 +28,6 @@ struct KeyState: Sendable {
   private var connections: [Connections] = []
   /// The number of outstanding tasks that request this host, across all of `connections`.
   private var hostTaskCount: Int32 = 0
-  /// The number of tasks on nodes without a gate. The gates of other nodes cannot account for these tasks.
-  private(set) var ungatedTaskCount: Int32 = 0
   /// The node that was most recently sent tasks with a limit. Its gate is the one that currently enforces the key's
   /// limit.
   private(set) var leaseHolder = NodeID.none
@@ -52,10 +50,7 @@ struct KeyState: Sendable {
 
   /// Updates the counts for tasks that are limited by this key: tasks that declare it, or that declare no key and
   /// request this host.
-  mutating func apply(_ transition: Transition, _ limit: TaskLimit?, on node: NodeID, hasGate: Bool, at now: Instant) {
-    // A nil `from` means that the tasks enter the node, and a nil `to` means that they leave it.
-    if !hasGate, transition.from == nil { ungatedTaskCount += Int32(transition.tasks) }
-    if !hasGate, transition.to == nil { ungatedTaskCount -= Int32(transition.tasks) }
+  mutating func apply(_ transition: Transition, _ limit: TaskLimit?, on node: NodeID, at now: Instant) {
     updateHostProblem(transition)
     guard let limit else { return }
     limiter.apply(transition, limit, at: now)

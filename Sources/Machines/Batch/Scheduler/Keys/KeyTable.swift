@@ -82,13 +82,11 @@ struct KeyTable: Sendable {
   /// - Returns: the ID of the key that limits the tasks, which is their declared key or else their host; nil if they
   ///   have neither.
   @discardableResult
-  mutating func apply(
-    _ transition: Transition, _ profile: LaneProfile, on node: NodeID, hasGate: Bool, at now: Instant
-  ) -> KeyID? {
+  mutating func apply(_ transition: Transition, _ profile: LaneProfile, on node: NodeID, at now: Instant) -> KeyID? {
     guard let subject = profile.target.effectiveKey else { return nil }
     let id = open(subject)
     activity[Int(id.slot)].occupancy.apply(transition)
-    states[id].apply(transition, profile.limit, on: node, hasGate: hasGate, at: now)
+    states[id].apply(transition, profile.limit, on: node, at: now)
     // Tasks that only enter a node (`from` is nil) cannot unblock any waiting task.
     if transition.from != nil { markChanged(id) }
     guard let host = profile.target.host else { return id }

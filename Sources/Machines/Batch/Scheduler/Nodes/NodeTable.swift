@@ -16,8 +16,7 @@ struct TypeState: Sendable {
   let stores: [String]
   /// The nodes that satisfy the constraint, prepared for rendezvous hashing, which picks a preferred node for a host.
   fileprivate(set) var ranking = NodeRanking()
-  /// Whether all of the type's nodes declare that its tasks are safe to run more than once. Nodes of the first release
-  /// never declare this.
+  /// Whether all of the type's nodes declare that its tasks are safe to run more than once.
   fileprivate(set) var isRepeatable = false
   /// The number of batches that use the type.
   fileprivate var batches = 0
@@ -101,7 +100,7 @@ struct NodeTable: Sendable {
     states[node].update(report, at: now)
     let typesChanged = old.taskTypes != report.taskTypes || old.tags != report.tags
     if typesChanged || old.repeatableTypes != report.repeatableTypes { match(node) }
-    return typesChanged || old.availability != report.availability || old.enforcesLimits != report.enforcesLimits
+    return typesChanged || old.availability != report.availability
       || old.connectionsPerHost != report.connectionsPerHost
   }
 

@@ -51,8 +51,7 @@ struct Admission {
     isRepeatable = task.followsType ? ledger.nodes[profile.type].isRepeatable : task.isRepeatable
     isFlow = ledger.nodes[profile.type].isFlow
     let host = ledger.batches[batch].lanes[task.lane.offset].host
-    preference = NodePreference(
-      profile.type, of: batch, target: profile.target, host: host, needsGate: profile.needsGate, ledger)
+    preference = NodePreference(profile.type, of: batch, target: profile.target, host: host, ledger)
     hostID = profile.target.host.flatMap { $0 == profile.target.effectiveKey ? effectiveKeyID : ledger.keys.id(of: $0) }
   }
 
@@ -79,16 +78,6 @@ struct Admission {
       ? ledger.keys[effectiveKeyID].leaseHolder : nil
   }
 
-  /// Whether the node can enforce the tasks' limit, and need not be avoided because of known problems.
-  func permits(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
-    supportsLimit(node, ledger) && preference.permits(node, ledger)
-  }
-
-  /// Whether the node can enforce the tasks' limit. An adaptive limit needs a gate, which older nodes lack.
-  func supportsLimit(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
-    !profile.needsGate || ledger.nodes[node].report.enforcesLimits
-  }
-
   /// Whether a single task may be sent directly to the node. Tasks normally go through the scheduler's run queues,
   /// which check the task type and the capacity of worker processes, so this method repeats those checks.
   func admitsOne(on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger) -> Bool {
@@ -107,7 +96,7 @@ struct Admission {
 
   /// Whether the node runs the task type, and its worker processes and the tasks' limits allow one more task.
   private func canStart(on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger) -> Bool {
-    ledger.nodes.node(node, runs: profile.type) && supportsLimit(node, ledger)
+    ledger.nodes.node(node, runs: profile.type)
       && ledger.nodes[node].workerCredit(for: ledger.nodes[profile.type].name) > 0
       && verdict(on: node, sendsAhead: sendsAhead, ledger).credit > 0
   }
@@ -137,7 +126,7 @@ struct Admission {
       return backlog.occupancy.outstanding == 0 ? .send(1) : .wait(Obstacle(key: host, reason: .hostDown, until: end))
     }
     guard let slots = ledger.nodes[node].report.connectionsPerHost else { return .send(byLimit) }
-    let byHost = connectionCredit(backlog, slots: slots, hasGate: ledger.nodes[node].report.enforcesLimits)
+    let byHost = connectionCredit(backlog, slots: slots)
     guard byHost <= 0 else { return .send(min(byLimit, byHost)) }
     let hostHoldReason = holdReason(of: hostID, ledger)
     // `isLocal` lets the tasks spill (overflow) to a second node, which would make a limited key's lease alternate
@@ -157,11 +146,8 @@ struct Admission {
     of effectiveKey: TaskKey, on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger
   ) -> (Int, retryAt: Instant?) {
     guard let limit = profile.limit else { return (.max, nil) }
-    // A gate can enforce the limit only if none of the key's tasks are on nodes that lack a gate.
-    let isGated =
-      ledger.nodes[node].report.enforcesLimits && effectiveKeyID.map { ledger.keys[$0].ungatedTaskCount == 0 } ?? true
     var lookahead = Lookahead.none
-    if isGated, sendsAhead {
+    if sendsAhead {
       // The lookahead is how far ahead of their start time tasks may be sent. It is short for tasks that must not run
       // twice, and on a crowded node (one that is more than half full).
       lookahead = !isRepeatable ? .unrepeatable : ledger.nodes[node].isCrowded ? .crowded : .repeatable
@@ -175,8 +161,8 @@ struct Admission {
 
   /// Returns how many more tasks the node may be sent, given that it has `slots` connections to the host. `backlog`
   /// counts the node's current tasks for that host.
-  private func connectionCredit(_ backlog: Backlog, slots: Int, hasGate: Bool) -> Int {
-    guard isFlow else { return backlog.credit(slots: slots, initialQueue: 0, trustsReports: hasGate) }
+  private func connectionCredit(_ backlog: Backlog, slots: Int) -> Int {
+    guard isFlow else { return backlog.credit(slots: slots, initialQueue: 0, trustsReports: true) }
     guard !isRepeatable else { return .max }
     // A flow that has started holds no connection between its requests. So limit only the flows that have not started,
     // excluding those that wait at the gate.

@@ -39,12 +39,9 @@ struct NodePreference {
 
   /// Omit `target` and `host` to get the preference for tasks of the type that may run on any node.
   ///
-  /// - Parameters:
-  ///   - batch: pass `.none` to ignore whether nodes can load a batch's program.
-  ///   - needsGate: whether the tasks need a node that enforces rate limits itself.
+  /// - Parameter batch: pass `.none` to ignore whether nodes can load a batch's program.
   init(
-    _ type: TypeID, of batch: BatchID, target: TaskTarget = .none, host: HostAddress? = nil, needsGate: Bool = false,
-    _ ledger: borrowing Ledger
+    _ type: TypeID, of batch: BatchID, target: TaskTarget = .none, host: HostAddress? = nil, _ ledger: borrowing Ledger
   ) {
     let move = host.flatMap { ledger.outliers.move(of: $0, at: ledger.now) }
     self.type = type
@@ -59,8 +56,7 @@ struct NodePreference {
       return
     }
     for node in ledger.nodes[type].nodes {
-      guard ledger.nodes[node].report.availability != .draining, !needsGate || ledger.nodes[node].report.enforcesLimits
-      else { continue }
+      guard ledger.nodes[node].report.availability != .draining else { continue }
       let isOpen = ledger.nodes[node].report.availability == .open
       // A node that is not accepting new shards ranks no better than `fallback`.
       bestRank = min(bestRank ?? .declined, max(rank(node, ledger), isOpen ? .preferred : .fallback))

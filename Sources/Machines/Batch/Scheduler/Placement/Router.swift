@@ -47,8 +47,7 @@ struct Router: Sendable {
       guard ledger.batches.isActive(batch), !ledger.batches[batch].lanes.isEmpty else { return }
       // The change gives all of the batch's lanes the same priority, so any lane will do.
       queues.setPriority(ledger.batches[batch].priority(of: LaneID(0)), of: batch)
-    case .limitsChanged(let batch): rerouteUnroutable(batch, &ledger)
-    case .hasLosses, .hasSuspects, .awaitsStartReport, .keyPaused, .demoted, .lastBatchEnded: break
+    case .hasLosses, .hasSuspects, .keyPaused, .demoted, .lastBatchEnded: break
     }
   }
 
@@ -99,7 +98,7 @@ struct Router: Sendable {
       return .queue(QueueID(type: type, home: .none), credit: .max)
     }
     func isEligible(_ node: NodeID) -> Bool {
-      ledger.nodes[node].report.availability == .open && admission.permits(node, ledger)
+      ledger.nodes[node].report.availability == .open && admission.preference.permits(node, ledger)
     }
     func best(where isWanted: (NodeID) -> Bool) -> NodeID? {
       ledger.nodes[type].ranking.highest(for: subject) { isEligible($0) && isWanted($0) }
@@ -127,11 +126,9 @@ struct Router: Sendable {
   /// permitted node, although that node is not open.
   private func routeWithoutOpenNode(_ admission: Admission, _ ledger: borrowing Ledger) -> Route {
     let type = admission.profile.type
-    let nodes = ledger.nodes[type].nodes.filter {
-      ledger.nodes[$0].report.availability != .draining && admission.supportsLimit($0, ledger)
-    }
+    let nodes = ledger.nodes[type].nodes.filter { ledger.nodes[$0].report.availability != .draining }
     guard nodes.contains(where: { ledger.nodes[$0].report.availability == .open }),
-      let peer = nodes.first(where: { admission.permits($0, ledger) })
+      let peer = nodes.first(where: { admission.preference.permits($0, ledger) })
     else { return .unroutable }
     return .queue(QueueID(type: type, home: peer), credit: .max)
   }

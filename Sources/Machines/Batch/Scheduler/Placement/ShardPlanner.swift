@@ -289,7 +289,7 @@ struct ShardPlanner: Sendable {
   /// to keep its tasks on one node, and because a key's lease (one node's exclusive right to start the key's
   /// rate-limited tasks) should not change nodes needlessly.
   private mutating func mayLeave(_ home: NodeID, _ admission: Admission, _ ledger: borrowing Ledger) -> Bool {
-    guard ledger.nodes[home].isOpen(at: ledger.now), admission.permits(home, ledger) else { return true }
+    guard ledger.nodes[home].isOpen(at: ledger.now), admission.preference.permits(home, ledger) else { return true }
     // The lease stays on the home as long as the home has capacity beyond its reserve.
     if admission.leaseHolder(ledger) == home, ledger.nodes[home].freeCapacity > ledger.nodes[home].reserve {
       return false
@@ -328,7 +328,7 @@ struct ShardPlanner: Sendable {
     while entries.count < size, let (queue, lane, priority) = firstLane(of: batch, in: queues) {
       let ref = LaneRef(batch: batch, lane: lane)
       let admission = Admission(ref, ledger)
-      let allowed = admission.map { $0.permits(node, ledger) ? $0.verdict(on: node, ledger).credit : 0 } ?? 0
+      let allowed = admission.map { $0.preference.permits(node, ledger) ? $0.verdict(on: node, ledger).credit : 0 } ?? 0
       let byWorker = ledger.nodes[node].workerCredit(for: ledger.nodes[queue.type].name)
       let isRelief = queue.home != .none && queue.home != node
       // Skip the queue if the node's worker processes are full, or if the node may not steal the queue's first lane.

@@ -17,8 +17,6 @@ package struct BatchProgress: Sendable, Equatable {
   package var waiting = WaitingCounts()
   /// The task types that waiting tasks need but no node supports.
   package var missingTaskTypes: [String] = []
-  /// Whether tasks with an adaptive rate limit wait because all available nodes run releases too old to enforce it.
-  package var needsNewerNode = false
   /// Advice for the user if tasks need a store that no node has.
   package var missingStore: String?
 
@@ -58,7 +56,6 @@ package struct BatchProgress: Sendable, Equatable {
       unserved.filter { $0.reason == .tags }.flatMap { nodes[$0.use.type].constraint.tags }
       .filter { tag in !nodes.ids.contains { nodes[$0].report.tags[tag.name] != nil } }
       .compactMap(\.remedy).first
-    needsNewerNode = batch.queued.unroutable > 0 && unserved.isEmpty
 
     // Each task gets only the first reason that applies, so the order matters. Held tasks wait on a node. Parked tasks
     // wait on the coordinator until their rate limit or another hold lets them go.
@@ -70,9 +67,6 @@ package struct BatchProgress: Sendable, Equatable {
     waiting.add(delayed, "delay")
     waiting.add(batch.counts.backoff - delayed, "backoff")
     for reason in HoldReason.allCases { waiting.add(batch.queued.parked[reason], reason.rawValue) }
-    // Unroutable tasks are those that no available node can take. Any that are left here need a node that can enforce
-    // their limit.
-    waiting.add(batch.queued.unroutable, "limit")
     waiting.addRemaining("capacity")
     waitingFor = mainReason(of: batch, unserved: unserved.map(\.reason))
   }
@@ -90,7 +84,6 @@ package struct BatchProgress: Sendable, Equatable {
     for reason in HoldReason.allCases { tasks[reason] += batch.queued.parked[reason] }
     // `losses.waiting` holds the queued tasks that are suspected of crashing nodes.
     tasks[.capacity] += batch.queued.ready + batch.losses.waiting.count
-    if needsNewerNode { tasks[.limit] += batch.queued.unroutable }
     if let mostCommon = HoldReason.allCases.max(by: { tasks[$0] < tasks[$1] }), tasks[mostCommon] > 0 {
       return WaitingReason(
         mostCommon, pauseEnd: batch.schedule.firstPauseEnd ?? batch.schedule[.retry].firstDue.map(batch.instant))

@@ -83,8 +83,7 @@ package enum WaitingReason: Sendable, Equatable {
       } else if case .parked(let reason) = lane.state {
         self.init(reason, pauseEnd: pauseEnd)
       } else {
-        // The type has nodes, so an unroutable lane lacks a node that can enforce its limit.
-        self = lane.state == .unroutable ? .limit : .capacity
+        self = .capacity
       }
     case .running:
       guard let reason = task.stage.holdReason else { return nil }

@@ -30,21 +30,16 @@ struct BatchCheckers {
   var defects = DefectChecker()
   var suspension = SuspensionChecker()
   var throughput = ThroughputChecker()
-  /// The checkers that exist once per seat (one coordinator across its restarts).
-  private var perSeat: [(readers: ReaderChecker, limits: LimitChecker)] = []
-  /// The seat that `readers` and `limits` refer to.
+  /// One for each seat (one coordinator across its restarts).
+  private var readersBySeat: [ReaderChecker] = []
+  /// The seat that `readers` refers to.
   var currentSeat = 0
 
-  mutating func setSeatCount(_ seats: Int) { perSeat = (0..<seats).map { _ in (ReaderChecker(), LimitChecker()) } }
+  mutating func setSeatCount(_ seats: Int) { readersBySeat = Array(repeating: ReaderChecker(), count: seats) }
 
   var readers: ReaderChecker {
-    _read { yield perSeat[currentSeat].readers }
-    _modify { yield &perSeat[currentSeat].readers }
-  }
-
-  var limits: LimitChecker {
-    _read { yield perSeat[currentSeat].limits }
-    _modify { yield &perSeat[currentSeat].limits }
+    _read { yield readersBySeat[currentSeat] }
+    _modify { yield &readersBySeat[currentSeat] }
   }
 
   /// Whether any checker has found a violation. Evaluated after each event.
@@ -55,12 +50,12 @@ struct BatchCheckers {
       && pauses.failures.isEmpty && attempts.failures.isEmpty && retryAfters.failures.isEmpty
       && arrivals.failures.isEmpty && grace.failures.isEmpty && growth.failures.isEmpty && ejection.failures.isEmpty
       && defects.failures.isEmpty && suspension.failures.isEmpty && throughput.failures.isEmpty
-      && perSeat.allSatisfy { $0.readers.failures.isEmpty && $0.limits.failures.isEmpty })
+      && readersBySeat.allSatisfy(\.failures.isEmpty))
   }
 
   var failures: [Finding] {
-    results.failures + repeats.failures + perSeat.flatMap(\.readers.failures) + sums.failures
-      + perSeat.flatMap(\.limits.failures) + liveness.failures + idleness.failures + quarantine.failures
+    results.failures + repeats.failures + readersBySeat.flatMap(\.failures) + sums.failures
+      + liveness.failures + idleness.failures + quarantine.failures
       + fairness.failures + losses.failures + constraints.failures + takeovers.failures + pools.failures
       + pauses.failures + attempts.failures + retryAfters.failures + arrivals.failures + grace.failures
       + growth.failures + ejection.failures + defects.failures + suspension.failures + throughput.failures

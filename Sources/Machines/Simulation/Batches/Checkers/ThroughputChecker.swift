@@ -1,9 +1,13 @@
 import Batch
 import Clockwork
+import Messages
 
 /// Checks that all tasks that the scenario's `work` steps submit succeed, and that their rate, measured from the first
-/// submission to the last result, is at least the scenario's `throughput`.
+/// submission to the last result, is at least the scenario's `throughput`. Only a task that was on six killed nodes
+/// may be rejected instead, because nothing distinguishes it from one that crashes its nodes.
 struct ThroughputChecker {
+  private static let lostNodesToReject = 6
+
   private(set) var failures: [Finding] = []
   /// Nil until all tasks have ended.
   private(set) var ratePerSecond: Double?
@@ -14,6 +18,7 @@ struct ThroughputChecker {
   private var start: Instant?
   private var taskCount = 0
   private var endedTasks: Set<BatchTask> = []
+  private var lostNodeCounts: [BatchTask: Int] = [:]
 
   mutating func configure(_ scenario: BatchScenario) { minRate = scenario.throughput }
 
@@ -24,12 +29,20 @@ struct ThroughputChecker {
     taskCount = taskCount + batch.tasks.count
   }
 
+  /// A node's process has ended while it had these attempts.
+  mutating func nodeLost(with runs: [VirtualRun]) {
+    for task in Set(runs.map { BatchTask(batch: $0.batch, index: $0.index) }) { lostNodeCounts[task, default: 0] += 1 }
+  }
+
   mutating func ended(_ end: TaskEnd, of batch: Int, at now: Instant) {
     guard let minRate, let start, batches.contains(batch) else { return }
-    if end.status != .ok { fail("task \(end.index) of batch \(batch) is harmless, but ends as \(end.status)") }
-    guard endedTasks.insert(BatchTask(batch: batch, index: end.index)).inserted, endedTasks.count == taskCount else {
-      return
+    let task = BatchTask(batch: batch, index: end.index)
+    let lostNodes = lostNodeCounts[task] ?? 0
+    let isRejected = if case .failure(.rejected, _) = end.detail { true } else { false }
+    if end.status != .ok, !isRejected || lostNodes < Self.lostNodesToReject {
+      fail("task \(end.index) of batch \(batch) is harmless, but ends as \(end.status) after \(lostNodes) lost nodes")
     }
+    guard endedTasks.insert(task).inserted, endedTasks.count == taskCount else { return }
     let rate = Double(taskCount) / (now - start).inSeconds
     ratePerSecond = rate
     if rate < minRate { fail("\(taskCount) tasks took until \(now.text): \(rate) a second, instead of \(minRate)") }

@@ -118,10 +118,8 @@ extension BatchWorld {
   /// Passes a poll that has reached its node to the node's event loop, which then calls `handlePoll`.
   private mutating func arrive(_ poll: VirtualPoll, nodeLife: Int) {
     guard !nodes[poll.node].isHostGone else { return }
-    // The poll fails if the node has restarted since, or runs an older release that has no leases.
-    guard nodes[poll.node].life == nodeLife, nodes[poll.node].enforcesLimits else {
-      return end(poll, Self.brokenPoll)
-    }
+    // The poll fails if the node has restarted since.
+    guard nodes[poll.node].life == nodeLife else { return end(poll, Self.brokenPoll) }
     handle(.polled(poll), on: poll.node)
   }
 

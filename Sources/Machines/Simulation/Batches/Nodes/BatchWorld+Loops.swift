@@ -68,7 +68,7 @@ extension BatchWorld {
   mutating func withStartReporter(
     of shard: UUIDv7, on node: Int, _ change: (inout StartReportMachine, Instant) -> Instant?
   ) {
-    guard nodes[node].enforcesLimits, var starts = nodes[node].shards[shard]?.startReporter else { return }
+    guard var starts = nodes[node].shards[shard]?.startReporter else { return }
     let due = change(&starts, now)
     nodes[node].shards[shard]?.startReporter = starts
     if let due { plan(.startReportIsDue(shard: shard), on: node, at: due) }

@@ -16,12 +16,11 @@ extension BatchWorld {
     plan(expiryOf: shard, on: node, after: Self.grace)
   }
 
-  /// Handles the end of either period. At the end of the grace period the shard's tasks are stopped. A node that
-  /// simulates an older release (`enforcesLimits` is false) also discards the results at that time.
+  /// Handles the end of either period. At the end of the grace period the shard's tasks are stopped.
   mutating func expire(_ shard: UUIDv7, on node: Int) {
-    guard let stored = nodes[node].shards[shard], !stored.isPastGrace, nodes[node].enforcesLimits,
-      fault != .forgetsResults
-    else { return discardShard(shard, on: node, isDone: false) }
+    guard let stored = nodes[node].shards[shard], !stored.isPastGrace, fault != .forgetsResults else {
+      return discardShard(shard, on: node, isDone: false)
+    }
     nodes[node].shards[shard]?.isPastGrace = true
     plan(expiryOf: shard, on: node, after: Self.retention)
     guard !stored.unfinished.isEmpty else { return }

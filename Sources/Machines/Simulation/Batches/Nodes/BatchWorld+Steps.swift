@@ -78,7 +78,7 @@ extension BatchWorld {
     _ run: VirtualRun, _ key: TaskKey, _ scope: Claim.Scope,
     into ticket: ReferenceWritableKeyPath<VirtualRun, VirtualRun.Ticket?>
   ) -> Bool {
-    guard nodes[run.node].enforcesLimits, let limit = run.task.limit else { return true }
+    guard let limit = run.task.limit else { return true }
     if fault == .ignoresRedirects, run.responseCount > 0 { return true }
     let priority = run.task.priority + (run.responseCount > 0 ? Self.runningBoost : 0)
     let terms = Claim.Terms(limit: limit, priority: priority, order: run.number)
@@ -192,9 +192,7 @@ extension BatchWorld {
     }
     let isLast = run.responseCount == run.task.route.count - 1
     // Pause the key before releasing the request's slot. Otherwise the next request would start despite `Retry-After`.
-    if isLast, case .error(let error) = run.ending, let length = error.retryAfter, let key = run.task.traits.key,
-      nodes[run.node].enforcesLimits
-    {
+    if isLast, case .error(let error) = run.ending, let length = error.retryAfter, let key = run.task.traits.key {
       withGate(of: run.owner, on: run.node) { $0.pause(key, until: $1 + length, at: $1) }
       checkers.retryAfters.received(by: run, life: nodes[run.node].life, until: now + length)
     }

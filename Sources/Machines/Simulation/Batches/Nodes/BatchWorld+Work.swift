@@ -4,8 +4,7 @@ import Gate
 import Messages
 
 /// Simulates how nodes execute shards: queuing a run (an attempt) for each task, choosing its outcome, and reporting
-/// its result. A run "acts" when it has an external side effect. A node whose `enforcesLimits` is false simulates an
-/// older release.
+/// its result. A run "acts" when it has an external side effect.
 extension BatchWorld {
   /// How many times longer a straggler (a randomly slowed attempt) takes.
   private static let stragglerFactor = 30
@@ -27,25 +26,9 @@ extension BatchWorld {
         arrivedAt: now)
       nodes[node].add(run)
       checkers.grace.received(run)
-      if nodes[node].enforcesLimits { checkers.arrivals.received(run) } else { checkLegacyLimit(run) }
+      checkers.arrivals.received(run)
     }
     pickUpRuns(on: node)
-  }
-
-  /// Checks a concurrency limit for nodes of an older release, for which the coordinator must enforce the limit itself.
-  private mutating func checkLegacyLimit(_ run: VirtualRun) {
-    guard run.task.limit?.concurrency != nil, let coordinator else { return }
-    // Count only the runs of shards that the current coordinator process has sent and is still reading. A task that has
-    // ended at its deadline runs on until the cancellation arrives.
-    let awaited = nodes.filter { !$0.enforcesLimits }.flatMap { worker in
-      worker.runs.values.filter { other in
-        guard let shard = worker.shards[other.shard] else { return false }
-        return shard.senderLife == coordinator.life && shard.reader != nil
-          && coordinator.machine.scheduler.task(other.index, of: shard.batch)?.state == .running
-      }
-    }
-    let limits = batches.flatMap(\.tasks).filter { $0.key == run.task.key }.map { $0.limit?.concurrency ?? .max }
-    checkers.limits.received(run, among: awaited, highest: limits.max() ?? .max, at: now)
   }
 
   /// Starts processing queued runs while the node has capacity.
@@ -150,7 +133,7 @@ extension BatchWorld {
     releaseSlots(of: run)
     recordSideEffects(of: run)
     let isInterrupted = if case .cancelled = outcome { run.hasBegun } else { false }
-    if nodes[run.node].enforcesLimits, !isInterrupted { checkers.grace.retained(run) }
+    if !isInterrupted { checkers.grace.retained(run) }
     let began = run.beganAt ?? run.arrivedAt
     var result = AttemptResult(
       index: run.index, outcome: outcome, startedMilliseconds: (began - run.arrivedAt).inMilliseconds,

@@ -22,8 +22,6 @@ struct VirtualWorker {
   let connectionsPerHost: Int?
   /// The value of the node's site tag, which tasks can require.
   let site: String?
-  /// False simulates an older release, which does not enforce limits or report which tasks have started.
-  var enforcesLimits = true
   var isUp = true
   /// Whether the entire machine is down, so that connections time out instead of being refused.
   var isHostGone = false
@@ -148,7 +146,6 @@ struct VirtualWorker {
   /// The tasks of a shard that have not begun, sorted by index, each with the reason why it waits.
   func held(of shard: UUIDv7, at now: Instant) -> [HeldTask] {
     runs.values.filter { $0.shard == shard && !$0.hasBegun }.sorted { $0.index < $1.index }.map { run in
-      guard enforcesLimits else { return HeldTask(index: run.index) }
       guard run.holdReason == .limit, let key = run.task.traits.key else {
         return HeldTask(index: run.index, reason: run.holdReason)
       }
@@ -193,7 +190,7 @@ struct VirtualWorker {
       workerSlots: workerSlots
     )
     report.connectionsPerHost = connectionsPerHost
-    if enforcesLimits { report.shardHistory = history.id }
+    report.shardHistory = history.id
     // These two bugs are injected by omitting the process ID, by which a coordinator recognizes a restart.
     if fault != .forgivesDeaths, fault != .trustsGossip { report.process = UInt64(life) }
     report.tags = Self.storeTags
