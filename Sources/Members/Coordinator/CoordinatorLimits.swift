@@ -132,6 +132,8 @@ enum CoordinatorLimits {
   static let maxEndedBatchesInMemory = 1_000
   /// The number of ended batches that are evicted from memory in one step.
   static let maxEvictionsAtOnce = 16
+  /// A list of batch IDs is compacted only if more than this many of them, and more than half, were deleted.
+  static let minStaleIDsToCompact = 16
   /// The memory for the activity charts of ended batches, which cover their last 15 minutes. The oldest batches lose
   /// theirs first.
   static let activityBytes = 16 << 20

@@ -19,6 +19,8 @@
 // the machine, delegates its effects and serves queries about its state. Other parts do the remaining work:
 //
 // - `BatchRegistry` holds the batches, and `NodeRegistry` the nodes' addresses and problems.
+// - Each `BatchObserver` of the registry keeps one aspect of the batches, such as `BatchRetention` and
+//   `IdempotencyKeys`.
 // - `BatchController` cancels, pauses and changes running batches.
 // - `ShardTransport` sends, resumes and cancels shards.
 // - `JournalWriter` is the shell of `JournalMachine`, which orders the writes and the actions that depend on them. The

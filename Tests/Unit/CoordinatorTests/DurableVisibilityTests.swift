@@ -51,7 +51,7 @@ struct DurableVisibilityTests {
       // Both writes go into one group commit.
       second.journal.append(.cancelled, commits: true)
       first.intake?.add(TaskOffer([spec])) { outcomes.take($0) }
-      try await coordinator.until { !outcomes.problems.isEmpty && registry.journal.engine.failure != nil }
+      try await coordinator.until { !outcomes.problems.isEmpty && coordinator.journal.engine.failure != nil }
       #expect(outcomes.problems == [nil] && first.total == 1)
       rmdir("\(directory.path)\(other)/results.log")
     }

@@ -92,11 +92,9 @@ import Testing
       { coordinator, path in
         #expect(try await again(coordinator).status == 410)
         #expect(try await coordinator.get(path).status == 404)
-        let registry = coordinator.service.registry
-        registry.uptime = CumulativeUptime(
-          baseMilliseconds: registry.uptime.now + CoordinatorLimits.idempotencyKeyRetentionMilliseconds,
-          on: coordinator.loop)
-        registry.deleteExpired()
+        let service = coordinator.service
+        service.uptime.resume(at: service.uptime.now + CoordinatorLimits.idempotencyKeyRetentionMilliseconds)
+        service.retention.deleteExpired()
         let response = try await again(coordinator)
         #expect(response.status == 202)
         return path
@@ -108,18 +106,18 @@ import Testing
     try await RestartTests.run(
       { coordinator, _ in
         let paths = try await Self.fill(coordinator, 4)
-        let registry = coordinator.service.registry
-        registry.uptime = CumulativeUptime(baseMilliseconds: 3_500_000, on: coordinator.loop)
-        registry.deleteExpired()
+        let service = coordinator.service
+        service.uptime.resume(at: 3_500_000)
+        service.retention.deleteExpired()
         #expect(try await Self.count(coordinator) == 4)
-        coordinator.journal.engine.save(uptime: registry.uptime.now)
+        coordinator.journal.engine.save(uptime: service.uptime.now)
         return paths[0]
       },
       { coordinator, path in
-        let registry = coordinator.service.registry
-        #expect(registry.uptime.now >= 3_500_000)
-        registry.uptime = CumulativeUptime(baseMilliseconds: 3_700_000, on: coordinator.loop)
-        registry.deleteExpired()
+        let service = coordinator.service
+        #expect(service.uptime.now >= 3_500_000)
+        service.uptime.resume(at: 3_700_000)
+        service.retention.deleteExpired()
         let left = try await Self.count(coordinator)
         #expect(left == 0)
         return path

@@ -25,9 +25,10 @@ import Testing
     for (number, count) in zip(1..., taskCounts) {
       var manifest = BatchManifest(id: ids[number - 1], name: "q", createdAt: created)
       manifest.isOpen = true
-      manifest.queue = QueueMembership(queue: ids[0], name: "q", holdsResults: false, optionsDigest: "")
-      manifest.queue?.number = number
-      manifest.queue?.kind = delayed.contains(number) ? .delayed : .ordinary
+      var membership = QueueMembership(queue: ids[0], name: "q", holdsResults: false, optionsDigest: "")
+      membership.number = number
+      membership.kind = delayed.contains(number) ? .delayed : .ordinary
+      manifest.kind = .segment(membership)
       var tasks = TaskLog(manifest.id)
       var results = RecordWriter()
       for _ in 0..<count { _ = tasks.append(try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])) }

@@ -70,6 +70,7 @@ import Testing
     }
     var objects: [AnyObject] = [service, view, service.dispatcher, service.pools, service.journal.writer, engine]
     objects += [service.registry, service.keeper, service.fencing, service.leases, service.transport, service.queues]
+    objects += [service.retention, service.keys, service.retries, service.runs, service.callbacks]
     for batch in service.registry.all { objects.append(batch) }
     view.close()
     await service.close()

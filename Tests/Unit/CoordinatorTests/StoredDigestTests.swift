@@ -12,7 +12,7 @@ import Testing
   private static let key = ScopedKey("k", owner: nil)
   private static let headers: HTTPHeaders = ["Idempotency-Key": "k"]
 
-  private static func digest(_ use: BatchRegistry.KeyUse?) -> BatchManifest.Digest? {
+  private static func digest(_ use: IdempotencyKeys.Use?) -> BatchManifest.Digest? {
     if case .accepted(let digest, _) = use { digest } else { nil }
   }
 
@@ -50,7 +50,7 @@ import Testing
       headers["Ignareo-Secrets"] = #"{"A":"hidden-value"}"#
       headers["Ignareo-Default-Name"] = "any"
       _ = try await coordinator.send("POST", "/batches" + query, body: body, type: type, headers: headers)
-      #expect(Self.digest(coordinator.service.registry.use(ofKey: Self.key)) == stored)
+      #expect(Self.digest(coordinator.service.keys[Self.key]) == stored)
     }
   }
 
@@ -85,7 +85,7 @@ import Testing
       _ = try await coordinator.send("POST", "\(batch)/retry?\(query)", body: body, headers: Self.headers)
       var stored = BodyDigest()
       stored.update(ArraySlice("\(batch)/retry \(text)".utf8))
-      #expect(Self.digest(coordinator.service.registry.use(ofKey: Self.key)) == stored.value)
+      #expect(Self.digest(coordinator.service.keys[Self.key]) == stored.value)
     }
   }
 

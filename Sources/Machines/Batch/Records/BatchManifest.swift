@@ -53,11 +53,7 @@ package struct BatchManifest: Sendable, Equatable {
   package var poolJoin: PoolJoin?
   /// The pool that receives the result values of successful tasks.
   package var resultsTo: NamedPool?
-  /// Nil unless the batch is a segment of a queue (a queue is a chain of open batches).
-  package var queue: QueueMembership?
-  /// For a batch that only stores the definition of a schedule, that definition as JSON. Otherwise it is an empty open
-  /// batch.
-  package var schedule: [UInt8]?
+  package var kind = BatchKind.ordinary
   /// The idempotency key of the request that added the latest group of tasks, if the request had one. Repeating that
   /// request adds nothing.
   package var addition: Addition?
@@ -162,8 +158,8 @@ package struct BatchManifest: Sendable, Equatable {
     defaults = json["defaults"].map { Array($0.bytes) }
     poolJoin = PoolJoin(json)
     resultsTo = json["results_to"].flatMap { NamedPool.list($0).first }
-    queue = json["queue"].flatMap(QueueMembership.init)
-    schedule = json["schedule"].map { Array($0.bytes) }
+    if let membership = json["queue"].flatMap(QueueMembership.init) { kind = .segment(membership) }
+    if let definition = json["schedule"] { kind = .definition(Array(definition.bytes)) }
     addedAt = json["added_ms"]?.int.map { Timestamp(milliseconds: Int64($0)) }
     if let key = json["added_key"]?.string, let digest = json["added_digest"].flatMap({ Digest($0) }) {
       addition = Addition(key: key, owner: json["added_by"]?.string, digest: digest)
@@ -191,8 +187,11 @@ package struct BatchManifest: Sendable, Equatable {
       writer.object("take") { take in for source in poolJoin.sources { take.member(source.name, source.pool.text) } }
     }
     if let resultsTo { writer.object("results_to") { $0.member(resultsTo.name, resultsTo.pool.text) } }
-    if let queue { writer.object("queue") { queue.write(into: &$0) } }
-    if let schedule { writer.member("schedule", JSONValue(trusted: schedule[...])) }
+    switch kind {
+    case .ordinary: break
+    case .segment(let membership): writer.object("queue") { membership.write(into: &$0) }
+    case .definition(let json): writer.member("schedule", JSONValue(trusted: json[...]))
+    }
     Self.write(addedAt: addedAt, addition, into: &writer)
   }
 

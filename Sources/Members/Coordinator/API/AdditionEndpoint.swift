@@ -14,15 +14,14 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class AdditionEndpoint {
-  private let registry: BatchRegistry
+  private let keys: IdempotencyKeys
   private let journal: Journal
   private let renderer: BatchRenderer
   private let admission: TaskAddition.Admission
   private let log: Log
 
-  init(registry: BatchRegistry, journal: Journal, renderer: BatchRenderer, admission: TaskAddition.Admission, log: Log)
-  {
-    self.registry = registry
+  init(keys: IdempotencyKeys, journal: Journal, renderer: BatchRenderer, admission: TaskAddition.Admission, log: Log) {
+    self.keys = keys
     self.journal = journal
     self.renderer = renderer
     self.admission = admission
@@ -38,7 +37,7 @@ final class AdditionEndpoint {
       case .inProgress?: throw .keyInUse
       case .accepted(let earlier, _)?: return handleReusedKey(exchange, head, with: earlier, batch)
       // The key looks unused, but reject it if a database failover lost its request, whose tasks may have run.
-      case nil: try registry.lostKeys.check(key.within(batch: batch.id))
+      case nil: try keys.lost.check(key.within(batch: batch.id))
       }
     }
     guard intake.state == .open else { throw .closedBatch(batch) }

@@ -11,6 +11,7 @@ import Net
 /// Guarded by: the loop's thread.
 final class BatchEndpoints {
   private let registry: BatchRegistry
+  private let queues: QueueRegistry
   private let journal: Journal
   private let controller: BatchController
   private let renderer: BatchRenderer
@@ -18,10 +19,11 @@ final class BatchEndpoints {
   private let log: Log
 
   init(
-    registry: BatchRegistry, journal: Journal, controller: BatchController, renderer: BatchRenderer,
-    taskRenderer: TaskRenderer, log: Log
+    registry: BatchRegistry, queues: QueueRegistry, journal: Journal, controller: BatchController,
+    renderer: BatchRenderer, taskRenderer: TaskRenderer, log: Log
   ) {
     self.registry = registry
+    self.queues = queues
     self.journal = journal
     self.controller = controller
     self.renderer = renderer
@@ -55,8 +57,10 @@ final class BatchEndpoints {
     }
     // A queue stores its tasks in a series of batches, called segments. `?segments=false` omits them.
     let includesSegments = try query.choice("segments", of: ["true", "false"]) != "false"
-    BatchListing(exchange, registry, renderer, state: state, segments: includesSegments, limit: limit, after: after)
-      .scan()
+    BatchListing(
+      exchange, registry, queues, renderer, state: state, segments: includesSegments, limit: limit, after: after
+    )
+    .scan()
   }
 
   /// Parses a task index from the request's path, and throws a 404 error if the batch has no such task.
@@ -104,8 +108,7 @@ final class BatchEndpoints {
   private func purge(_ id: UUIDv7, _ exchange: HTTPExchange) {
     log.audit(.purgeBatch, id.text, by: exchange)
     // If the batch is part of a queue, first copy its failed tasks to the queue's dead-letter list.
-    let remove = { [registry] in registry.remove(id) { exchange.respond(status: 204) } }
-    if let queues = registry.queues { queues.updateDeadLetters(of: id, remove) } else { remove() }
+    queues.updateDeadLetters(of: id) { [registry] in registry.remove(id) { exchange.respond(status: 204) } }
   }
 }
 

@@ -11,6 +11,7 @@ import Net
 final class BatchListing: @unchecked Sendable {
   private let exchange: HTTPExchange
   private let registry: BatchRegistry
+  private let queues: QueueRegistry
   private let renderer: BatchRenderer
   /// The `?state=` filter, or nil for all batches.
   private let state: String?
@@ -24,12 +25,13 @@ final class BatchListing: @unchecked Sendable {
   private var hasMore = false
 
   init(
-    _ exchange: HTTPExchange, _ registry: BatchRegistry, _ renderer: BatchRenderer, state: String?, segments: Bool,
-    limit: Int, after: UUIDv7?
+    _ exchange: HTTPExchange, _ registry: BatchRegistry, _ queues: QueueRegistry, _ renderer: BatchRenderer,
+    state: String?, segments: Bool, limit: Int, after: UUIDv7?
   ) {
     includesSegments = segments
     self.exchange = exchange
     self.registry = registry
+    self.queues = queues
     self.renderer = renderer
     self.state = state
     self.limit = limit
@@ -40,8 +42,8 @@ final class BatchListing: @unchecked Sendable {
   func scan() {
     guard exchange.isOpen else { return }
     let (matches, nextCursor) = registry.list(
-      before: cursor, state: state, includesSegments: includesSegments, upTo: limit + 1 - ids.count,
-      maxScanned: CoordinatorLimits.batchesScannedPerTurn)
+      before: cursor, upTo: limit + 1 - ids.count, maxScanned: CoordinatorLimits.batchesScannedPerTurn
+    ) { (state == nil || state == registry.state(of: $0)) && (includesSegments || !queues.isSegment($0)) }
     ids += matches
     cursor = nextCursor
     // The page is not full and older batches remain to be scanned.

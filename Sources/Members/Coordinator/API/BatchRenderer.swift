@@ -14,6 +14,9 @@ import Messages
 final class BatchRenderer {
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
+  private let retention: BatchRetention
+  private let retries: RetryRegistry
+  private let queues: QueueRegistry
   private let journal: Journal
   private let nodes: NodeRegistry
   private let fencing: Fencing
@@ -22,12 +25,15 @@ final class BatchRenderer {
   private let loop: EventLoop
 
   init(
-    dispatcher: Dispatcher, registry: BatchRegistry, journal: Journal, nodes: NodeRegistry, fencing: Fencing,
-    leases: LeaseBroker,
+    dispatcher: Dispatcher, registry: BatchRegistry, retention: BatchRetention, retries: RetryRegistry,
+    queues: QueueRegistry, journal: Journal, nodes: NodeRegistry, fencing: Fencing, leases: LeaseBroker,
     keyNames: KeyNames, loop: EventLoop
   ) {
     self.dispatcher = dispatcher
     self.registry = registry
+    self.retention = retention
+    self.retries = retries
+    self.queues = queues
     self.journal = journal
     self.nodes = nodes
     self.fencing = fencing
@@ -61,11 +67,11 @@ final class BatchRenderer {
       $0.member("id", batch.id.text)
       $0.member("name", ifPresent: batch.name)
       $0.member("owner", ifPresent: batch.manifest.owner)
-      $0.member("queue", ifPresent: batch.manifest.queue?.name)
+      $0.member("queue", ifPresent: batch.manifest.kind.membership?.name)
       $0.member("schedule", ifPresent: batch.manifest.scheduleName)
       $0.member("tick", ifPresent: IdempotencyKey(batch.manifest)?.run?.tick.rfc3339)
       batch.manifest.retry?.write(into: &$0)
-      let retries = registry.retries.latest(of: batch.manifest)
+      let retries = retries.latest(of: batch.manifest)
       if !retries.isEmpty { $0.member("retried_as", retries.map(\.text)) }
       $0.member("state", BatchDocument.state(of: batch))
       $0.member("open", batch.isOpen)
@@ -129,12 +135,12 @@ final class BatchRenderer {
 
   /// If the storage limit is reached, writes what occupies the space.
   private func writeFullStorage(into writer: inout JSONWriter) {
-    guard registry.isFull() else { return }
+    guard retention.isFull() else { return }
     let largest = registry.running.max { $0.journal.account.footprint.stored < $1.journal.account.footprint.stored }
     writer.object("storage_full") {
-      StorageUsage(registry).write(into: &$0)
+      retention.usage.write(into: &$0)
       // The bytes of ended batches that belong to queues and that automatic cleanup may not delete.
-      if let pinned = registry.queues?.pinnedBytes, pinned > 0 { $0.member("queue_bytes", pinned) }
+      if case let pinned = queues.pinnedBytes, pinned > 0 { $0.member("queue_bytes", pinned) }
       $0.member("largest_batch", ifPresent: largest?.id.text)
       $0.member("largest_batch_bytes", ifPresent: largest?.journal.account.footprint.stored)
     }

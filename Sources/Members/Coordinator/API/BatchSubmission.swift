@@ -14,12 +14,11 @@ final class BatchSubmission<Draft: LineDraft>: SubmissionReceiver {
   private let batch: BatchDraft
   private let endpoint: SubmissionEndpoint
   private let journal: Journal
-  private let registry: BatchRegistry
+  private let batchQuota: BatchQuota
 
   init(
     _ exchange: HTTPExchange, _ head: SubmissionHead, _ batch: BatchDraft, readBy draft: Draft,
-    _ endpoint: SubmissionEndpoint,
-    _ journal: Journal, registry: BatchRegistry
+    _ endpoint: SubmissionEndpoint, _ journal: Journal, batchQuota: BatchQuota
   ) {
     self.exchange = exchange
     self.head = head
@@ -27,10 +26,10 @@ final class BatchSubmission<Draft: LineDraft>: SubmissionReceiver {
     self.endpoint = endpoint
     self.draft = draft
     self.journal = journal
-    self.registry = registry
+    self.batchQuota = batchQuota
   }
 
-  var rejection: Problem? { registry.rejection(journal) }
+  var rejection: Problem? { batchQuota.rejection() }
 
   /// Pauses the upload while tasks arrive faster than the journal can write them.
   func applyBackpressure(to reader: SubmissionReader<BatchSubmission>) {

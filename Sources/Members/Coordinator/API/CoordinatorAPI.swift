@@ -195,9 +195,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.retry(let id), _):
       guard !isDraining else { throw .draining }
       try endpoints.submissions.retry(find(id, exchange), exchange)
-    case (.retries(let id), _): try RetryListing.respond(to: exchange, source: id, registry)
-    case (.retryable(let id), _):
-      try RetryPreview.start(of: find(id, exchange), registry, exchange)
+    case (.retries(let id), _): try endpoints.retries.list(of: id, exchange)
+    case (.retryable(let id), _): try endpoints.retries.preview(find(id, exchange), exchange)
     case (.clusterEvents, _): endpoints.dashboard.add(exchange)
     case (.problems, _):
       endpoints.problems.refreshIfStorageChanged(at: exchange.loop.now)

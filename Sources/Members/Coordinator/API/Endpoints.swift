@@ -5,6 +5,7 @@
 struct Endpoints {
   let batches: BatchEndpoints
   let submissions: SubmissionEndpoint
+  let retries: RetryEndpoints
   let additions: AdditionEndpoint
   let changes: ChangeEndpoint
   let cancellations: CancellationEndpoint
@@ -25,6 +26,8 @@ struct Endpoints {
   init(of service: CoordinatorService, memory: Int, directory: JournalDirectory?) {
     let dispatcher = service.dispatcher
     let registry = service.registry
+    let retention = service.retention
+    let keys = service.keys
     let journal = service.journal
     // `ResultKeeper` writes results to the journal. `Fencing` lets only one coordinator use the nodes at a time.
     let keeper = service.keeper
@@ -33,23 +36,25 @@ struct Endpoints {
     let loop = service.loop
     let log = service.log
     let memoryBudget = RequestMemoryBudget(memory: memory)
-    let quota = AdditionQuota(journal: journal, retention: registry.retentionPolicy)
+    let quota = AdditionQuota(journal: journal, retention: retention.policy)
     let admission = TaskAddition.Admission(
-      registry: registry, memoryBudget: memoryBudget, quota: quota, secrets: service.secrets)
+      batchQuota: service.batchQuota, memoryBudget: memoryBudget, quota: quota, secrets: service.secrets)
     let taskRenderer = TaskRenderer(dispatcher: dispatcher, keeper: keeper, leases: service.leases, loop: loop)
     let changer = BatchChanger(
       controller: service.controller, secrets: service.secrets, fencing: fencing, journal: journal, log: log)
+    let chooser = RetryChooser(retries: service.retries, queues: service.queues)
 
     batches = BatchEndpoints(
-      registry: registry, journal: journal, controller: service.controller, renderer: renderer,
+      registry: registry, queues: service.queues, journal: journal, controller: service.controller, renderer: renderer,
       taskRenderer: taskRenderer, log: log)
     results = ResultEndpoints(
-      dispatcher: dispatcher, registry: registry, keeper: keeper, fencing: fencing, renderer: renderer)
+      dispatcher: dispatcher, uptime: service.uptime, keeper: keeper, fencing: fencing, renderer: renderer)
     submissions = SubmissionEndpoint(
-      registry: registry, journal: journal, creator: service.creator, pools: service.pools, secrets: service.secrets,
-      fencing: fencing, renderer: renderer, results: results, log: log)
-    additions = AdditionEndpoint(
-      registry: registry, journal: journal, renderer: renderer, admission: admission, log: log)
+      registry: registry, keys: keys, retries: service.retries, chooser: chooser, batchQuota: service.batchQuota,
+      queues: service.queues, journal: journal, creator: service.creator, pools: service.pools,
+      secrets: service.secrets, fencing: fencing, renderer: renderer, results: results, log: log)
+    retries = RetryEndpoints(registry: registry, retries: service.retries, chooser: chooser)
+    additions = AdditionEndpoint(keys: keys, journal: journal, renderer: renderer, admission: admission, log: log)
     changes = ChangeEndpoint(dispatcher: dispatcher, leases: service.leases, renderer: renderer, changer: changer)
     cancellations = CancellationEndpoint(
       dispatcher: dispatcher, keeper: keeper, renderer: renderer, taskRenderer: taskRenderer, log: log)
@@ -58,28 +63,36 @@ struct Endpoints {
       dispatcher: dispatcher, nodes: service.nodes, results: results, renderer: renderer, taskRenderer: taskRenderer,
       loop: loop)
     pools = PoolEndpoints(
-      service.pools, registry: registry, journal: journal, memoryBudget: memoryBudget, quota: quota, log: log)
-    queues = QueueEndpoints(
-      queues: service.queues, registry: registry, journal: journal, dispatcher: dispatcher, keeper: keeper,
-      fencing: fencing,
-      changer: changer, admission: admission, log: log)
-    let editor = ScheduleEditor(
-      schedules: service.schedules, starter: service.starter, registry: registry, controller: service.controller,
-      secrets: service.secrets, fencing: fencing)
-    let health = ScheduleHealth(
-      schedules: service.schedules, starter: service.starter, registry: registry, secrets: service.secrets,
-      fencing: fencing)
-    schedules = ScheduleEndpoints(
-      schedules: service.schedules, editor: editor, starter: service.starter, health: health, registry: registry,
+      service.pools, retention: retention, keys: keys, journal: journal, memoryBudget: memoryBudget, quota: quota,
       log: log)
+    queues = QueueEndpoints(
+      queues: service.queues, registry: registry, keys: keys, batchQuota: service.batchQuota, uptime: service.uptime,
+      journal: journal, dispatcher: dispatcher, keeper: keeper, fencing: fencing, changer: changer,
+      admission: admission, log: log)
+    let editor = ScheduleEditor(
+      schedules: service.schedules, starter: service.starter, batchQuota: service.batchQuota,
+      controller: service.controller, secrets: service.secrets, fencing: fencing)
+    let health = ScheduleHealth(
+      schedules: service.schedules, starter: service.starter, registry: registry, runs: service.runs,
+      secrets: service.secrets, fencing: fencing)
+    let scheduleRenderer = ScheduleRenderer(
+      editor: editor, starter: service.starter, health: health, registry: registry, runs: service.runs)
+    schedules = ScheduleEndpoints(
+      schedules: service.schedules, editor: editor, starter: service.starter, renderer: scheduleRenderer,
+      journal: journal, log: log)
     hosts = HostListing(dispatcher: dispatcher, keeper: keeper, names: service.keyNames, loop: loop)
-    backups = BackupEndpoint(directory: directory, registry: registry, journal: journal, pools: service.pools, log: log)
+    backups = BackupEndpoint(
+      directory: directory, registry: registry, queues: service.queues, journal: journal, pools: service.pools, log: log
+    )
     problems = ProblemWatch(
-      queues: QueueProblems(queues: service.queues, registry: registry, quota: quota), schedules: health,
-      tasks: TaskProblems(dispatcher: dispatcher, registry: registry, keeper: keeper, secrets: service.secrets),
+      queues: QueueProblems(queues: service.queues, retention: retention, quota: quota), schedules: health,
+      tasks: TaskProblems(
+        dispatcher: dispatcher, registry: registry, queues: service.queues, keeper: keeper, secrets: service.secrets),
       limits: LimitNotices(dispatcher: dispatcher, registry: registry, keeper: keeper, keyNames: service.keyNames),
-      dispatcher: dispatcher, registry: registry, nodes: service.nodes, log: log)
-    dashboard = DashboardFeed(
-      DashboardFrame(dispatcher: dispatcher, registry: registry, keeper: keeper, fencing: fencing), problems, on: loop)
+      dispatcher: dispatcher, retention: retention, journal: journal, nodes: service.nodes, log: log)
+    let frame = DashboardFrame(
+      dispatcher: dispatcher, registry: registry, retention: retention, queues: service.queues, journal: journal,
+      keeper: keeper, fencing: fencing)
+    dashboard = DashboardFeed(frame, problems, on: loop)
   }
 }

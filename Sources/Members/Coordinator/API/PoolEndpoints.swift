@@ -16,7 +16,8 @@ import Net
 /// Guarded by: the loop's thread.
 final class PoolEndpoints {
   fileprivate let pools: PoolRegistry
-  private let registry: BatchRegistry
+  private let retention: BatchRetention
+  private let keys: IdempotencyKeys
   fileprivate let journal: Journal
   /// Limits the memory of all requests that are buffered until they are complete.
   fileprivate let memoryBudget: RequestMemoryBudget
@@ -25,11 +26,12 @@ final class PoolEndpoints {
   private let log: Log
 
   init(
-    _ pools: PoolRegistry, registry: BatchRegistry, journal: Journal, memoryBudget: RequestMemoryBudget,
-    quota: AdditionQuota, log: Log
+    _ pools: PoolRegistry, retention: BatchRetention, keys: IdempotencyKeys, journal: Journal,
+    memoryBudget: RequestMemoryBudget, quota: AdditionQuota, log: Log
   ) {
     self.pools = pools
-    self.registry = registry
+    self.retention = retention
+    self.keys = keys
     self.journal = journal
     self.memoryBudget = memoryBudget
     self.quota = quota
@@ -97,7 +99,7 @@ final class PoolEndpoints {
       case .inProgress?: throw .keyInUse
       case .accepted(let earlier, _)?: return handleReusedKey(exchange, head, with: earlier.digest, name)
       // The key looks unused, but reject it if a database failover lost its request, whose items may have been used.
-      case nil: try registry.lostKeys.check(key.within(pool: name))
+      case nil: try keys.lost.check(key.within(pool: name))
       }
     }
     let addition = ItemAddition(exchange, head, to: name, self)
@@ -110,7 +112,7 @@ final class PoolEndpoints {
   fileprivate var failure: Problem? { journal.engine.failure.map { .noSpace($0) } }
 
   /// Whether the storage limit is reached, even after deleting finished batches to free space.
-  fileprivate var isFull: Bool { !registry.freeSpace() }
+  fileprivate var isFull: Bool { !retention.freeSpace() }
 
   /// Handles a reused idempotency key. An identical request gets the pool's status, and a different request is
   /// rejected.

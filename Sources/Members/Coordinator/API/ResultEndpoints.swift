@@ -13,15 +13,16 @@ import Net
 /// Guarded by: the loop's thread.
 final class ResultEndpoints {
   private let dispatcher: Dispatcher
-  private let registry: BatchRegistry
+  private let uptime: CumulativeUptime
   private let keeper: ResultKeeper
   private let fencing: Fencing
   private let renderer: BatchRenderer
 
-  init(dispatcher: Dispatcher, registry: BatchRegistry, keeper: ResultKeeper, fencing: Fencing, renderer: BatchRenderer)
-  {
+  init(
+    dispatcher: Dispatcher, uptime: CumulativeUptime, keeper: ResultKeeper, fencing: Fencing, renderer: BatchRenderer
+  ) {
     self.dispatcher = dispatcher
-    self.registry = registry
+    self.uptime = uptime
     self.keeper = keeper
     self.fencing = fencing
     self.renderer = renderer
@@ -57,7 +58,7 @@ final class ResultEndpoints {
   private func stream(_ batch: BatchRecord, _ options: ResultStream.Options, to exchange: HTTPExchange) -> ResultStream
   {
     ResultStream(
-      exchange, batch, options, dispatcher: dispatcher, registry: registry, keeper: keeper, fencing: fencing,
+      exchange, batch, options, dispatcher: dispatcher, uptime: uptime, keeper: keeper, fencing: fencing,
       renderer: renderer)
   }
 

@@ -44,7 +44,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private let exchange: HTTPExchange
   private let batch: BatchRecord
   private let dispatcher: Dispatcher
-  private let registry: BatchRegistry
+  private let uptime: CumulativeUptime
   private let keeper: ResultKeeper
   private let fencing: Fencing
   private let renderer: BatchRenderer
@@ -64,13 +64,13 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private var heartbeat: LoopTimer?
 
   init(
-    _ exchange: HTTPExchange, _ batch: BatchRecord, _ options: Options, dispatcher: Dispatcher, registry: BatchRegistry,
-    keeper: ResultKeeper, fencing: Fencing, renderer: BatchRenderer
+    _ exchange: HTTPExchange, _ batch: BatchRecord, _ options: Options, dispatcher: Dispatcher,
+    uptime: CumulativeUptime, keeper: ResultKeeper, fencing: Fencing, renderer: BatchRenderer
   ) {
     self.exchange = exchange
     self.batch = batch
     self.dispatcher = dispatcher
-    self.registry = registry
+    self.uptime = uptime
     self.keeper = keeper
     self.fencing = fencing
     self.renderer = renderer
@@ -94,7 +94,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     keeper.openStreamCount += 1
     batch.reads.streams += 1
     // Retention needs the time of the last read. `uptime` is a clock that advances only while a coordinator runs.
-    batch.reads.latest = registry.uptime.now
+    batch.reads.latest = uptime.now
     exchange.onAbort { [self] in stop() }
     exchange.write(selection.header)
     if follows { batch.follow(self) }
@@ -233,7 +233,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   /// Applies the status filter to a chunk, masks credentials that the caller may not see, and sends the chunk.
   private func filterAndSend(_ lines: [ResultLine]) {
     failedReads = 0
-    batch.reads.latest = registry.uptime.now
+    batch.reads.latest = uptime.now
     let chosen = selection.statuses.map { statuses in lines.filter { statuses.contains($0.status) } } ?? lines
     guard exchange.needsRedaction else { return send(chosen) }
     ResultRedaction(lines: chosen, of: batch, on: exchange.loop) { [self] redacted in

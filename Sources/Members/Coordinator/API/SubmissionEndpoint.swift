@@ -19,6 +19,11 @@ import Net
 /// Guarded by: the loop's thread.
 final class SubmissionEndpoint {
   private let registry: BatchRegistry
+  private let keys: IdempotencyKeys
+  private let retries: RetryRegistry
+  private let chooser: RetryChooser
+  private let batchQuota: BatchQuota
+  private let queues: QueueRegistry
   private let journal: Journal
   private let creator: BatchCreator
   private let pools: PoolRegistry
@@ -29,10 +34,16 @@ final class SubmissionEndpoint {
   private let log: Log
 
   init(
-    registry: BatchRegistry, journal: Journal, creator: BatchCreator, pools: PoolRegistry, secrets: SecretStore,
-    fencing: Fencing, renderer: BatchRenderer, results: ResultEndpoints, log: Log
+    registry: BatchRegistry, keys: IdempotencyKeys, retries: RetryRegistry, chooser: RetryChooser,
+    batchQuota: BatchQuota, queues: QueueRegistry, journal: Journal, creator: BatchCreator, pools: PoolRegistry,
+    secrets: SecretStore, fencing: Fencing, renderer: BatchRenderer, results: ResultEndpoints, log: Log
   ) {
     self.registry = registry
+    self.keys = keys
+    self.retries = retries
+    self.chooser = chooser
+    self.batchQuota = batchQuota
+    self.queues = queues
     self.journal = journal
     self.creator = creator
     self.pools = pools
@@ -58,10 +69,10 @@ final class SubmissionEndpoint {
     // A coordinator with stale data may lack the batch.
     if let refusal = fencing.refusal { throw refusal }
     let scoped = ScopedKey(key, owner: exchange.caller?.name)
-    switch registry.use(ofKey: scoped) {
+    switch keys[scoped] {
     case nil:
       // The key looks unused, but a database failover may have lost its batch, in which case this throws.
-      try registry.lostKeys.check(scoped)
+      try keys.lost.check(scoped)
       respond(nil)
     case .inProgress?: throw .keyInUse
     case .deleted?: throw .batchGone(key)
@@ -101,7 +112,8 @@ final class SubmissionEndpoint {
       try beginDraft(exchange, head) { [self] draft in
         draft.ancestor = ancestor
         func read(by lineDraft: some LineDraft) {
-          let submission = BatchSubmission(exchange, head, draft, readBy: lineDraft, self, journal, registry: registry)
+          let submission = BatchSubmission(
+            exchange, head, draft, readBy: lineDraft, self, journal, batchQuota: batchQuota)
           SubmissionReader(exchange, head, for: submission).start()
         }
         if head.options.hasRetryLinks { read(by: LinkedTaskDraft(draft)) } else { read(by: draft.tasks) }
@@ -119,12 +131,12 @@ final class SubmissionEndpoint {
   func claimRetriedTasks(of draft: BatchDraft, _ exchange: HTTPExchange, owner: String?, isExclusive: Bool = true)
     -> Problem?
   {
-    if isExclusive, let otherRetry = registry.retries.overlappingRetry(of: draft.id, draft.retryLinks, for: owner) {
+    if isExclusive, let otherRetry = retries.overlappingRetry(of: draft.id, draft.retryLinks, for: owner) {
       return Problem(
         status: 409, code: "already_retried", title: "Another batch has retried some of these tasks",
         detail: "The batch \(otherRetry.text) has taken them over, so nothing was sent. Try again for the others.")
     }
-    registry.retries.register(
+    retries.register(
       draft.id, RetryRecord(selection: draft.retry, links: draft.retryLinks, owner: exchange.caller?.name))
     return nil
   }
@@ -173,7 +185,7 @@ final class SubmissionEndpoint {
     throws(Problem)
   {
     try withAncestor(head, exchange) { [self] ancestor throws(Problem) in
-      try registry.withRetryChoice(of: batch, exchange) { [self] choice throws(Problem) in
+      try chooser.withChoice(of: batch, exchange) { [self] choice throws(Problem) in
         try beginDraft(exchange, head) { [self] draft in
           draft.options.name = head.options.name ?? batch.name
           draft.ancestor = ancestor
@@ -199,9 +211,8 @@ final class SubmissionEndpoint {
       pools.obstacle(toFeeding: name, takingFrom: []) == nil ? name : nil
     }
     // Register the retry before reading its tasks, so that two concurrent requests do not both rerun them.
-    registry.retries.register(draft.id, RetryRecord(selection: retry, links: [], owner: exchange.caller?.name))
-    let rejection = { [self] in registry.rejection(journal) }
-    RetriedTasks(of: batch, choice, list, for: draft, exchange, checkCapacity: rejection) { [self] problem in
+    retries.register(draft.id, RetryRecord(selection: retry, links: [], owner: exchange.caller?.name))
+    RetriedTasks(of: batch, choice, list, for: draft, exchange, checkCapacity: batchQuota.rejection) { [self] problem in
       let problem =
         problem
         ?? claimRetriedTasks(of: draft, exchange, owner: batch.manifest.owner, isExclusive: choice.skipsRetried)
@@ -220,16 +231,16 @@ final class SubmissionEndpoint {
   {
     if let failure = journal.engine.failure { throw .noSpace(failure) }
     if let key = head.scopedKey(of: exchange) {
-      switch registry.use(ofKey: key) {
+      switch keys[key] {
       case .inProgress?: throw .keyInUse
       case .accepted(let digest, let id)?: return handleReusedKey(exchange, head, with: digest, of: id)
       case .deleted?: throw .batchGone(key.text)
       // The key looks unused, but reject it if a database failover lost its batch, whose tasks may have run.
-      case nil: try registry.lostKeys.check(key)
+      case nil: try keys.lost.check(key)
       }
     }
-    try registry.admitBatch(of: exchange.caller)
-    if let key = head.scopedKey(of: exchange) { registry.reserve(key: key) }
+    try batchQuota.admitBatch(of: exchange.caller)
+    if let key = head.scopedKey(of: exchange) { keys.reserve(key) }
     let draft = creator.makeDraft()
     draft.options = head.options
     read(draft)
@@ -246,13 +257,13 @@ final class SubmissionEndpoint {
 
   /// Removes the retry registration and the secrets of a draft that will not become a batch.
   private func forget(_ draft: BatchDraft) {
-    registry.retries.forget(draft.id)
+    retries.forget(draft.id)
     secrets.erase(draft.id)
   }
 
   /// Responds with an error, and frees the idempotency key so that the client can use it again.
   private func respond(_ exchange: HTTPExchange, _ head: SubmissionHead, _ problem: Problem) {
-    if let key = head.scopedKey(of: exchange) { registry.release(key: key) }
+    if let key = head.scopedKey(of: exchange) { keys.release(key) }
     exchange.respond(problem)
   }
 
@@ -327,7 +338,6 @@ final class SubmissionEndpoint {
   /// For `POST /batches/{id}/retry`, `then` is called only after that update. Before the update, the new batch is the
   /// only record of the retry, and the client may delete the batch as soon as it has the response.
   private func settleDeadLetters(retriedBy batch: BatchRecord, _ then: @escaping () -> Void) {
-    guard let queues = registry.queues else { return then() }
     if let source = batch.manifest.retry?.of { return queues.updateDeadLetters(of: source, then) }
     for source in RetryRecord(batch.manifest).sources { queues.updateDeadLetters(of: source) }
     then()
@@ -359,24 +369,6 @@ final class SubmissionEndpoint {
         guard let batch else { return exchange.respond(.unreadable) }
         respondAccepted(exchange, head, batch, status: 200)
       }
-    }
-  }
-}
-
-/// Admission checks for new batches and tasks.
-extension BatchRegistry {
-  /// The reason that the coordinator cannot accept more tasks, or nil if it can. Deletes ended batches if space is
-  /// needed.
-  func rejection(_ journal: Journal) -> Problem? {
-    if let failure = journal.engine.failure { return .noSpace(failure) }
-    return freeSpace() ? nil : .full
-  }
-
-  /// Throws if storage is full, or if a caller below the `operate` role already has too many running batches.
-  func admitBatch(of caller: Caller?) throws(Problem) {
-    guard freeSpace() else { throw .full }
-    if let caller, caller.role < .operate, runningCount(of: caller.name) >= CoordinatorLimits.maxBatchesPerToken {
-      throw .tooManyBatches(caller)
     }
   }
 }

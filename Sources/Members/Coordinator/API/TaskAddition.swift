@@ -51,13 +51,13 @@ extension AdditionTarget {
 final class TaskAddition: SubmissionReceiver {
   /// The checks that all additions share.
   struct Admission {
-    let registry: BatchRegistry
+    let batchQuota: BatchQuota
     let memoryBudget: RequestMemoryBudget
     let quota: AdditionQuota
     let secrets: SecretStore
 
     func rejection(to request: Footprint, for target: some AdditionTarget) -> Problem? {
-      if let problem = target.refusal ?? registry.rejection(registry.journal) { return problem }
+      if let problem = target.refusal ?? batchQuota.rejection() { return problem }
       return quota.admits(request, heldBytes: target.heldBytes) ? nil : target.overQuota
     }
 

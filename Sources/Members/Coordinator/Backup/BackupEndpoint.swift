@@ -13,6 +13,7 @@ final class BackupEndpoint {
   /// Nil for a journal in memory.
   private let directory: JournalDirectory?
   private let registry: BatchRegistry
+  private let queues: QueueRegistry
   private let journal: Journal
   /// The pools (named collections of input items for tasks), which the journal stores along with the batches.
   private let pools: PoolRegistry
@@ -20,9 +21,13 @@ final class BackupEndpoint {
   /// The requests whose backups are running.
   private var exchanges: [ObjectIdentifier: HTTPExchange] = [:]
 
-  init(directory: JournalDirectory?, registry: BatchRegistry, journal: Journal, pools: PoolRegistry, log: Log) {
+  init(
+    directory: JournalDirectory?, registry: BatchRegistry, queues: QueueRegistry, journal: Journal, pools: PoolRegistry,
+    log: Log
+  ) {
     self.directory = directory
     self.registry = registry
+    self.queues = queues
     self.journal = journal
     self.pools = pools
     self.log = log
@@ -42,7 +47,7 @@ final class BackupEndpoint {
     exchange.startStream(status: 200, headers: headers)
     exchanges[ObjectIdentifier(exchange)] = exchange
     exchange.onAbort { [self] in exchanges[ObjectIdentifier(exchange)] = nil }
-    let snapshot = JournalSnapshot(registry, pools)
+    let snapshot = JournalSnapshot(of: journal, registry, pools, queues.deadLetters)
     send(BackupSource(snapshot, in: directory, at: WallClock.now), to: exchange, on: thread)
   }
 

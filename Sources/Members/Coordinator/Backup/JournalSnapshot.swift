@@ -27,8 +27,8 @@ struct JournalSnapshot: Sendable {
   /// Pools that are not served because a batch that may use them is unreadable.
   let withheldPools: [UUIDv7]
 
-  init(_ registry: BatchRegistry, _ pools: PoolRegistry) {
-    let engine = registry.journal.engine
+  init(of journal: Journal, _ registry: BatchRegistry, _ pools: PoolRegistry, _ deadLetters: DeadLetterStore) {
+    let engine = journal.engine
     func entry(_ id: UUIDv7, _ kinds: [LogID.Kind], isRequired: Bool) -> Entry {
       var lengths: [LogID.Kind: Int] = [:]
       for kind in kinds {
@@ -43,12 +43,12 @@ struct JournalSnapshot: Sendable {
     }
     // Copy a queue's dead letter logs (its failed tasks) before its batches. Such a log is deleted after its batch, and
     // restoring the batch without the log would bring back failures that were already retried.
-    let deadLetters = registry.queues?.deadLetters.all.map { entry($0.id, [.items, .uses], isRequired: false) } ?? []
+    let deadLetters = deadLetters.all.map { entry($0.id, [.items, .uses], isRequired: false) }
     entries =
       pools.all.map { entry($0.id, [.items, .uses], isRequired: true) } + batches.filter(\.isRequired)
       + deadLetters + batches.filter { !$0.isRequired }
     evicted = registry.evictedIDs
-    unreadablePaths = registry.unreadablePaths
-    withheldPools = registry.withheldPools
+    unreadablePaths = journal.unreadablePaths
+    withheldPools = pools.withheld
   }
 }

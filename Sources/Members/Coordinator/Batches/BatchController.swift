@@ -11,17 +11,20 @@ import Messages
 final class BatchController {
   private static let unknownStopReason = "a task has failed in a way that affects the whole batch"
 
+  /// Called when the coordinator itself has paused a batch.
+  var onStopped: (UUIDv7) -> Void = { _ in }
   private let registry: BatchRegistry
+  private let writer: JournalWriter
   /// Sends overrides (a batch's changed priority and rate limits) to the nodes that enforce rate limits.
   private let leases: LeaseBroker
   private let loop: EventLoop
   private let log: Log
   /// Counts the changes to batches, so that a node can order the overrides that it receives.
   private var changeCount = 0
-  private var writer: JournalWriter { registry.journal.writer }
 
-  init(registry: BatchRegistry, leases: LeaseBroker, loop: EventLoop, log: Log) {
+  init(registry: BatchRegistry, writer: JournalWriter, leases: LeaseBroker, loop: EventLoop, log: Log) {
     self.registry = registry
+    self.writer = writer
     self.leases = leases
     self.loop = loop
     self.log = log
@@ -53,7 +56,7 @@ final class BatchController {
 
   private func logStop(of batch: BatchRecord, _ reason: String) {
     // A schedule that is paused is logged as a problem, with its name.
-    if batch.manifest.schedule == nil { log.warning("batch_stopped", ["batch": batch.id.text, "reason": reason]) }
+    if !batch.manifest.kind.isDefinition { log.warning("batch_stopped", ["batch": batch.id.text, "reason": reason]) }
   }
 
   private func store(_ reason: String, in batch: BatchRecord) {
@@ -65,7 +68,7 @@ final class BatchController {
     batch.lastKnownProgress.isPaused = true
     batch.marks.add(Mark(at: loop.now, kind: .paused))
     batch.notifyFollowers()
-    registry.queues?.batchStopped(batch.id)
+    onStopped(batch.id)
   }
 
   /// - Parameters:

@@ -12,7 +12,6 @@ final class BatchCreator {
   private let registry: BatchRegistry
   private let journal: Journal
   private let secrets: SecretStore
-  private let callbacks: Callbacks
   private let loop: EventLoop
   private let log: Log
   private var random = SystemRandomNumberGenerator()
@@ -21,13 +20,12 @@ final class BatchCreator {
   /// The most recently issued ID and its timestamp.
   private var latest: (time: Timestamp, id: UUIDv7)?
 
-  init(registry: BatchRegistry, secrets: SecretStore, callbacks: Callbacks, loop: EventLoop, log: Log) {
+  init(registry: BatchRegistry, journal: Journal, secrets: SecretStore, loop: EventLoop, log: Log) {
     self.registry = registry
     self.secrets = secrets
-    self.callbacks = callbacks
     self.loop = loop
     self.log = log
-    journal = registry.journal
+    self.journal = journal
     journal.writer.onAccepted = { [weak self] in self?.register($0) }
   }
 
@@ -91,8 +89,6 @@ final class BatchCreator {
       log.info("batch_traced", ["batch": batch.id.text, "trace": trace.traceID])
     }
     registry.add(batch)
-    registry.bindKey(of: manifest)
-    callbacks.watch(batch)
     if manifest.isOpen { batch.intake = BatchIntake(batch, journal.writer, on: loop) }
   }
 }

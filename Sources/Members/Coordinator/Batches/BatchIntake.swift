@@ -27,7 +27,7 @@ final class BatchIntake: @unchecked Sendable {
     self.batch = batch
     self.writer = writer
     self.loop = loop
-    keys = AdditionKeys(batch.manifest.queue == nil ? additions : [])
+    keys = AdditionKeys(batch.manifest.kind.isSegment ? [] : additions)
   }
 
   var state: IntakeState { writer.query { $0.intakeState(of: id) } }
@@ -40,7 +40,7 @@ final class BatchIntake: @unchecked Sendable {
   /// - Parameter addition: the idempotency key and digest of the request that added them, if it had a key.
   func recordAccepted(_ receipt: TaskReceipt, under addition: BatchManifest.Addition?) {
     latestReceipt = receipt
-    if let addition, batch.manifest.queue == nil { keys.recordAccepted(addition) }
+    if let addition, !batch.manifest.kind.isSegment { keys.recordAccepted(addition) }
   }
 
   /// Adds a group of tasks atomically. Calls `completion` with nil once they are durable, or with an error if none was

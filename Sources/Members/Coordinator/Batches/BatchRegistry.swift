@@ -2,48 +2,19 @@ import Batch
 import Clockwork
 import Loop
 
-/// The idempotency key of a submission, and a digest of the request that used it.
-struct IdempotencyKey: Sendable {
-  let scoped: ScopedKey
-  let digest: BatchManifest.Digest
-
-  /// Returns nil if the batch was submitted without a key.
-  init?(_ manifest: BatchManifest) {
-    guard let text = manifest.idempotencyKey, let digest = manifest.digest else { return nil }
-    scoped = ScopedKey(text, owner: manifest.owner)
-    self.digest = digest
-  }
-}
-
-/// All batches that the coordinator knows, and their idempotency keys. Also applies retention (`--keep`), which deletes
-/// ended batches by age and total size.
+/// Finds, lists and evicts the batches that the coordinator knows.
 ///
 /// Running batches and the most recently used ended batches are in memory. Other ended batches are evicted: only a few
 /// bytes of each stay in memory, and the batch is loaded from disk on demand.
 ///
-/// A segment is a batch that belongs to a queue (a long-lived chain of batches). A pool is a named collection of input
-/// items for tasks. All `Int64` times are milliseconds on the `uptime` clock, which stops while no coordinator is
-/// running.
-///
 /// Guarded by: the loop's thread.
 final class BatchRegistry {
-  /// The state of an idempotency key.
-  enum KeyUse {
-    /// The submission is still being read.
-    case inProgress
-    /// The submission was accepted. The values are the digest of its request and the ID of its batch.
-    case accepted(BatchManifest.Digest, UUIDv7)
-    /// The key's batch has been deleted.
-    case deleted
-  }
-
-  let journal: Journal
-  let retentionPolicy: Retention
-  let log: Log
+  /// Notified in this order. They may retain the registry, so the owner removes them when it closes.
+  var observers: [any BatchObserver] = []
   /// The maximum number of ended batches that stay in memory.
   var maxEndedInMemory = CoordinatorLimits.maxEndedBatchesInMemory
-  /// The clock by which ended batches age. It advances only while a coordinator is running.
-  var uptime: CumulativeUptime
+  private let journal: Journal
+  private let loop: EventLoop
   private var batches: [UUIDv7: BatchRecord] = [:]
   /// The subset of `batches` that has not ended.
   private var unended: [UUIDv7: BatchRecord] = [:]
@@ -59,43 +30,12 @@ final class BatchRegistry {
   private var sortedIDs: [UUIDv7] = []
   /// The number of deleted batches that are still in `sortedIDs`.
   private var staleIDCount = 0
-  /// Decides which ended batches to delete next.
-  private var retention: RetentionQueue
-  /// Batches that retention must not delete, even after they have ended. A queue pins its segments while it needs them.
-  private var pinned: Set<UUIDv7> = []
-  /// The state of each idempotency key in use, by which a repeated submission is recognized.
-  private var keys: [ScopedKey: KeyUse] = [:]
-  /// The idempotency key of each batch that has one, so that deleting the batch can update `keys`.
-  private var keyOfBatch: [UUIDv7: ScopedKey] = [:]
-  /// Idempotency keys of accepted requests that were lost in a database failover.
-  var lostKeys = LostKeys()
-  /// Records which batches rerun the failed tasks of other batches.
-  var retries = RetryRegistry()
-  /// The batches that schedules have submitted.
-  private(set) var runs = RunIndex()
-  /// The registry of queues, which is notified when a batch is added, ends or is deleted.
-  weak var queues: QueueRegistry?
   /// Limits the memory that the activity charts of ended batches use.
   private(set) var activity = ActivityBudget(CoordinatorLimits.activityBytes)
-  /// The keys of deleted batches with their expiry times, roughly in order of expiry.
-  private var deletedBatchKeys = FIFO<(until: Int64, key: ScopedKey, batch: UUIDv7)>()
-  /// The directories of batches and pools that could not be read at startup.
-  var unreadablePaths: [String] = []
-  /// Pools that are not served, because a batch that may use their items is unreadable. Backups read this list.
-  var withheldPools: [UUIDv7] = []
-  /// Deletes one pool whose items are all used up, to free space. Returns false if there is none.
-  var dropUsedUpPool: () -> Bool = { false }
-  /// Whether `dropUsedUpPool` would delete a pool.
-  var hasUsedUpPool: () -> Bool = { false }
-  /// Called when a batch that is in memory is deleted.
-  var onRemoved: (BatchRecord) -> Void = { _ in }
 
-  init(journal: Journal, retentionPolicy: Retention, uptime: CumulativeUptime, log: Log) {
+  init(journal: Journal, loop: EventLoop) {
     self.journal = journal
-    self.retentionPolicy = retentionPolicy
-    self.uptime = uptime
-    self.log = log
-    retention = RetentionQueue(limit: retentionPolicy.bytes, headroom: retentionPolicy.capacity - retentionPolicy.bytes)
+    self.loop = loop
   }
 
   /// Returns the batch if it is in memory. Running batches always are.
@@ -112,61 +52,36 @@ final class BatchRegistry {
 
   /// Returns up to `limit` batches: the newest running ones, followed by the newest ended ones. Evicted batches are
   /// omitted, but start loading so that a later call includes them.
-  func shortList(of limit: Int, includesSegments: Bool = true) -> [BatchRecord] {
-    let running = running.filter { includesSegments || !isSegment($0.id) }.sorted { $0.id > $1.id }.prefix(limit)
-    let newest = list(
-      before: nil, state: nil, includesSegments: includesSegments, upTo: limit + running.count,
-      maxScanned: sortedIDs.count
-    ).ids
+  func shortList(of limit: Int, excluding isHidden: (UUIDv7) -> Bool = { _ in false }) -> [BatchRecord] {
+    let running = running.filter { !isHidden($0.id) }.sorted { $0.id > $1.id }.prefix(limit)
+    let newest = list(before: nil, upTo: limit + running.count, maxScanned: sortedIDs.count) { !isHidden($0) }.ids
     let others = newest.filter { unended[$0] == nil }.prefix(limit - running.count)
     for id in others where batches[id] == nil { find(id) { _ in } }
     return running + others.compactMap { batches[$0] }
   }
 
-  /// The number of running batches that this client submitted.
-  func runningCount(of owner: String) -> Int {
-    running.reduce(0) { $0 + ($1.manifest.owner == owner ? 1 : 0) }
-  }
-
   /// Adds a batch that is in memory: a new one, or one that was restored from the journal.
   func add(_ batch: BatchRecord) {
     batches[batch.id] = batch
-    guard batch.manifest.schedule == nil else {
+    guard !batch.manifest.kind.isDefinition else {
       definitions[batch.id] = batch
-      return batch.outcome == nil ? () : remove(batch.id)
+      return batch.outcome == nil ? () : removeDefinition(batch.id)
     }
-    retries.register(batch.id, RetryRecord(batch.manifest))
+    if batch.outcome == nil { unended[batch.id] = batch }
+    announce(AddedBatch(batch))
+    if batch.outcome != nil { cache(batch) }
+  }
+
+  /// Adds a batch that ended before this process started, without loading it into memory.
+  func add(_ batch: AddedBatch, evicted evictedBatch: EvictedBatch) {
+    evicted[batch.id] = evictedBatch
+    journal.addEvicted(evictedBatch)
+    announce(batch)
+  }
+
+  private func announce(_ batch: AddedBatch) {
     insertID(batch.id)
-    if let segment = SegmentRecord(batch.manifest, SegmentSummary(batch)) { queues?.segmentAdded(batch.id, segment) }
-    if let outcome = batch.outcome {
-      registerRestored(batch.id, endedAt: outcome.uptimeAtEnd)
-      cache(batch)
-    } else {
-      retention.recordSubmission(at: uptime.now)
-      unended[batch.id] = batch
-    }
-  }
-
-  /// Adds a batch that ended before this process started, without loading it into memory. `retry` names the tasks of
-  /// other batches that it reran, and `segment` describes its position in a queue.
-  func add(_ batch: EvictedBatch, _ id: UUIDv7, _ retry: RetryRecord? = nil, _ segment: SegmentRecord? = nil) {
-    if let retry { retries.register(id, retry) }
-    evicted[id] = batch
-    journal.addEvicted(batch)
-    insertID(id)
-    if let segment { queues?.segmentAdded(id, segment) }
-    registerRestored(id, endedAt: batch.endedAt)
-  }
-
-  /// Registers a restored ended batch with retention.
-  ///
-  /// When retention chooses a batch to delete, it considers whether the batch ended after the latest submission of any
-  /// batch. Submission times do not survive a restart, so this assumes a submission 1 ms before each restored batch's
-  /// end. As a result, only the batch that ended last counts as having ended after the latest submission.
-  private func registerRestored(_ id: UUIDv7, endedAt: Int64) {
-    uptime.advance(past: endedAt)
-    retention.recordSubmission(at: min(endedAt, uptime.now) - 1)
-    if !pinned.contains(id) { retention.recordEnd(of: id, at: endedAt) }
+    for observer in observers { observer.batchAdded(batch) }
   }
 
   private func insertID(_ id: UUIDv7) {
@@ -178,16 +93,21 @@ final class BatchRegistry {
 
   func contains(_ id: UUIDv7) -> Bool { batches[id] != nil || evicted[id] != nil }
 
-  func isSegment(_ id: UUIDv7) -> Bool { queues?.isSegment(id) == true }
+  /// The space that a batch occupies in the journal, or 0 if it does not exist.
+  func storedBytes(of id: UUIDv7) -> Int {
+    let overhead = CoordinatorLimits.batchOverheadBytes
+    guard batches[id] != nil else { return evicted[id].map { $0.byteCount + overhead } ?? 0 }
+    return LogID.Kind.allCases.reduce(overhead) { $0 + journal.engine.end(of: LogID(id, $1)) }
+  }
 
   // MARK: Ended batches
 
   func isEvicted(_ id: UUIDv7) -> Bool { evicted[id] != nil }
   var evictedIDs: [UUIDv7: EvictedBatch].Keys { evicted.keys }
 
-  /// Returns up to `count` batch IDs, newest first, optionally filtered by state. Examines at most `maxScanned` IDs.
+  /// Returns up to `count` IDs of matching batches, newest first. Examines at most `maxScanned` IDs.
   /// `last` is the last ID examined, from which the next page continues, or nil at the end of the list.
-  func list(before id: UUIDv7?, state: String?, includesSegments: Bool = true, upTo count: Int, maxScanned: Int) -> (
+  func list(before id: UUIDv7?, upTo count: Int, maxScanned: Int, where isMatch: (UUIDv7) -> Bool) -> (
     ids: [UUIDv7], last: UUIDv7?
   ) {
     // Binary search for the position of `id`.
@@ -201,8 +121,7 @@ final class BatchRegistry {
     let start = max(0, end - maxScanned)
     var ids: [UUIDv7] = []
     for index in (start..<end).reversed() {
-      guard let batchState = self.state(of: sortedIDs[index]), state == nil || state == batchState else { continue }
-      guard includesSegments || !isSegment(sortedIDs[index]) else { continue }
+      guard contains(sortedIDs[index]), isMatch(sortedIDs[index]) else { continue }
       ids.append(sortedIDs[index])
       if ids.count == count { return (ids, sortedIDs[index]) }
     }
@@ -222,7 +141,7 @@ final class BatchRegistry {
       // The batch may have been deleted during the read.
       if let stored, evicted.removeValue(forKey: id) != nil {
         journal.removeEvicted(evictedBatch)
-        let batch = BatchRecord(stored, journal: journal.restore(stored), now: uptime.instant)
+        let batch = BatchRecord(stored, journal: journal.restore(stored), now: loop.now)
         batches[id] = batch
         cache(batch)
       }
@@ -232,22 +151,14 @@ final class BatchRegistry {
 
   /// Moves a batch from the running batches to the ended ones, which may be evicted and deleted.
   func batchDidEnd(_ batch: BatchRecord) {
-    guard definitions[batch.id] == nil else { return remove(batch.id) }
+    guard definitions[batch.id] == nil else { return removeDefinition(batch.id) }
     unended[batch.id] = nil
-    if let key = keyOfBatch[batch.id] { runs.finish(batch.id, key) }
-    if !pinned.contains(batch.id) { retention.recordEnd(of: batch.id, at: endTime(of: batch.id) ?? uptime.now) }
     cache(batch)
-    queues?.batchEnded(batch)
+    for observer in observers { observer.batchEnded(batch) }
   }
 
-  private func endTime(of id: UUIDv7) -> Int64? { batches[id]?.outcome?.uptimeAtEnd ?? evicted[id]?.endedAt }
-
-  /// Exempts a batch from `--keep` until `unpin`. Call it before the batch ends, or while it is being added.
-  func pin(_ id: UUIDv7) { pinned.insert(id) }
-
-  func unpin(_ id: UUIDv7) {
-    if pinned.remove(id) != nil, let time = endTime(of: id) { retention.recordEnd(of: id, at: time) }
-  }
+  /// In milliseconds of `CumulativeUptime`. Nil unless the batch has ended.
+  func endTime(of id: UUIDv7) -> Int64? { batches[id]?.outcome?.uptimeAtEnd ?? evicted[id]?.endedAt }
 
   /// Keeps an ended batch in memory, and evicts the least recently used ones.
   private func cache(_ batch: BatchRecord) {
@@ -276,151 +187,35 @@ final class BatchRegistry {
     return true
   }
 
-  // MARK: Deletion and retention
+  // MARK: Deletion
 
-  /// Deletes an ended batch, or one whose submission was never acknowledged. The idempotency key of an ended batch is
-  /// remembered until a day after its end. Calls `then` once the deletion is durable.
+  /// Deletes a batch. Calls `then` once the deletion is durable.
   func remove(_ id: UUIDv7, _ then: @escaping () -> Void = {}) {
+    guard contains(id) else { return then() }
     let endedAt = endTime(of: id)
+    var removal = BatchRemoval(id: id, record: batches.removeValue(forKey: id), endedAt: endedAt)
+    if let evictedBatch = evicted.removeValue(forKey: id) { journal.removeEvicted(evictedBatch) }
     unended[id] = nil
-    if let batch = batches.removeValue(forKey: id) {
-      activity.remove(id)
-      onRemoved(batch)
-    } else if let evictedBatch = evicted.removeValue(forKey: id) {
-      journal.removeEvicted(evictedBatch)
-    } else {
-      return then()
-    }
-    if definitions.removeValue(forKey: id) == nil { countStaleID() }
-    retries.forget(id)
-    pinned.remove(id)
-    queues?.batchRemoved(id)
-    let erased = { [weak queues] in
-      queues?.deadLetters.batchErased(id)
+    activity.remove(id)
+    countStaleID()
+    for observer in observers { observer.batchRemoved(&removal) }
+    journal.drop(id, leavesTombstone: removal.leavesTombstone) { [weak self] in
+      for observer in self?.observers ?? [] { observer.batchErased(id) }
       then()
     }
-    // A tombstone is a small record that remains on disk, so that the idempotency key survives a restart.
-    let key = keyOfBatch.removeValue(forKey: id)
-    if let key { runs.remove(id, key) }
-    guard let key, let until = endedAt.map({ $0 + CoordinatorLimits.idempotencyKeyRetentionMilliseconds }),
-      until > uptime.now
-    else {
-      if let key { keys[key] = nil }
-      return journal.drop(id, erased)
-    }
-    remember(key, of: id, until: until)
-    journal.drop(id, leavesTombstone: true, erased)
   }
 
-  /// Remembers the idempotency key of a deleted batch until the given time.
-  func remember(_ key: ScopedKey, of id: UUIDv7, until: Int64) {
-    keys[key] = .deleted
-    deletedBatchKeys.append((until, key, id))
+  private func removeDefinition(_ id: UUIDv7) {
+    batches[id] = nil
+    definitions[id] = nil
+    journal.drop(id)
   }
 
-  /// Counts one deleted batch, and compacts `sortedIDs` once more than half of its entries are stale.
+  /// Counts one deleted batch, and compacts `sortedIDs` once most of its entries are stale.
   private func countStaleID() {
     staleIDCount += 1
-    // The first condition only avoids compacting a tiny array, and borrows an unrelated small limit for that.
-    guard staleIDCount > CoordinatorLimits.maxEvictionsAtOnce, staleIDCount * 2 > sortedIDs.count else { return }
+    guard staleIDCount > max(count, CoordinatorLimits.minStaleIDsToCompact) else { return }
     sortedIDs.removeAll { !contains($0) }
-    retention.compact(keeping: contains)
     staleIDCount = 0
-  }
-
-  /// Deletes used-up pools and ended batches as needed, and returns whether another batch or result fits.
-  func freeSpace() -> Bool {
-    var dropped = 0
-    defer { logDropped(dropped, "the size limit of --keep was reached") }
-    while journal.byteCount > retentionPolicy.bytes, dropped < CoordinatorLimits.maxDeletionsPerTurn {
-      guard !dropUsedUpPool() else { continue }
-      switch decide(bytes: journal.byteCount) {
-      case .fits: return true
-      case .full: return false
-      case .delete(let id): remove(id)
-      }
-      dropped += 1
-    }
-    return true
-  }
-
-  /// Whether even a small batch would be refused. The margin allows for the new batch itself, which counts toward the
-  /// limit while it is still being read.
-  func refusesBatches() -> Bool { isFull(adding: 2 * CoordinatorLimits.batchOverheadBytes) }
-
-  /// Whether the size limit is exceeded, and nothing can be deleted now.
-  func isFull(adding bytes: Int = 0) -> Bool {
-    decide(bytes: journal.byteCount + bytes) == .full && !hasUsedUpPool()
-  }
-
-  /// Decides what retention does at this journal size. Dead letters (the failed tasks of queues) count toward the limit
-  /// when deleting ended batches, but never cause the journal to be reported as full.
-  private func decide(bytes: Int) -> RetentionQueue.Decision {
-    let decision = retention.decide(bytes: bytes, at: uptime.now, usage)
-    guard decision == .full else { return decision }
-    return retention.decide(bytes: bytes - journal.deadLetters.total.stored, at: uptime.now, usage)
-  }
-
-  private func logDropped(_ count: Int, _ reason: String) {
-    if count > 0 { log.info("batches_dropped", ["batches": "\(count)", "why": reason]) }
-  }
-
-  func storedBytes(of id: UUIDv7) -> Int { usage(of: id)?.bytes ?? 0 }
-
-  /// What retention needs to know about a batch: its stored size, its readers, and whether its webhook is still
-  /// pending.
-  private func usage(of id: UUIDv7) -> RetentionQueue.Usage? {
-    guard let batch = batches[id] else {
-      return evicted[id].map { RetentionQueue.Usage(bytes: $0.byteCount + CoordinatorLimits.batchOverheadBytes) }
-    }
-    let bytes = LogID.Kind.allCases.reduce(CoordinatorLimits.batchOverheadBytes) {
-      $0 + journal.engine.end(of: LogID(id, $1))
-    }
-    return RetentionQueue.Usage(bytes: bytes, reads: batch.reads, awaitsCallback: batch.callback?.isPending == true)
-  }
-
-  /// Deletes a bounded number of expired batches and idempotency keys.
-  ///
-  /// - Returns: whether more may have expired, in which case the caller should call again soon.
-  @discardableResult func deleteExpired() -> Bool {
-    let now = uptime.now
-    let oldest = now - retentionPolicy.age.inNanoseconds / 1_000_000
-    let expired = retention.takeExpired(before: oldest, count: CoordinatorLimits.maxDeletionsPerTurn, at: now, usage)
-    for id in expired { remove(id) }
-    var dropped = expired.count
-    logDropped(dropped, "they are older than --keep allows")
-    while let first = deletedBatchKeys.first, first.until <= now, dropped < CoordinatorLimits.maxDeletionsPerTurn {
-      dropped += 1
-      _ = deletedBatchKeys.popFirst()
-      // A newer batch may have reused the key. The old batch's remaining record is deleted either way.
-      if case .deleted? = keys[first.key] { keys[first.key] = nil }
-      journal.engine.drop(first.batch, leavesTombstone: false) {}
-    }
-    // A lost key is remembered for as long as it would have been if its batch had not been lost.
-    let lostBefore = min(oldest, now - CoordinatorLimits.idempotencyKeyRetentionMilliseconds)
-    while dropped < CoordinatorLimits.maxDeletionsPerTurn, let record = lostKeys.removeFirst(lostBefore: lostBefore) {
-      dropped += 1
-      journal.engine.drop(record, leavesTombstone: false) {}
-    }
-    return dropped == CoordinatorLimits.maxDeletionsPerTurn
-  }
-
-  // MARK: Idempotency keys
-
-  /// Returns the key's state, or nil if it is unused. A key that was stored without an owner matches every client.
-  func use(ofKey key: ScopedKey) -> KeyUse? { keys[key] ?? keys[key.unowned] }
-  /// Marks the key as in use while its submission is being read.
-  func reserve(key: ScopedKey) { keys[key] = .inProgress }
-  func release(key: ScopedKey) { keys[key] = nil }
-
-  /// Records the idempotency key in the batch's manifest, if there is one.
-  func bindKey(of batch: BatchManifest) {
-    if let key = IdempotencyKey(batch) { bind(key, to: batch.id) }
-  }
-
-  func bind(_ key: IdempotencyKey, to batch: UUIDv7) {
-    keys[key.scoped] = .accepted(key.digest, batch)
-    keyOfBatch[batch] = key.scoped
-    runs.add(batch, key, isFinished: unended[batch] == nil)
   }
 }

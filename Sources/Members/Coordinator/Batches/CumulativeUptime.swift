@@ -12,19 +12,22 @@ final class CumulativeUptime {
   private static let maxLagMilliseconds: Int64 = 600_000
 
   /// The clock's value at the instant `since`.
-  private var baseMilliseconds: Int64
+  private var baseMilliseconds: Int64 = 0
   private let loop: EventLoop
-  private let since: Instant
+  private var since: Instant
 
-  init(baseMilliseconds: Int64 = 0, on loop: EventLoop) {
-    self.baseMilliseconds = baseMilliseconds
+  init(on loop: EventLoop) {
     self.loop = loop
     since = loop.now
   }
 
-  /// The current time on the loop's monotonic clock.
-  var instant: Instant { loop.now }
   var now: Int64 { baseMilliseconds + (loop.now - since).inNanoseconds / 1_000_000 }
+
+  /// Continues from the value that an earlier coordinator saved.
+  func resume(at time: Int64) {
+    baseMilliseconds = time
+    since = loop.now
+  }
 
   /// Moves the clock past the end time of a restored batch, so that batches that end later do not appear older. The
   /// clock is saved only once a minute, so after a crash it may lag that end time.

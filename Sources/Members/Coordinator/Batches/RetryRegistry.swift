@@ -28,7 +28,9 @@ extension RetryRecord {
 
 /// An index from each source batch to the batches that retry its tasks. It is used to list a batch's retries, and to
 /// avoid retrying a task twice.
-struct RetryRegistry {
+///
+/// Guarded by: the loop's thread.
+final class RetryRegistry: BatchObserver {
   /// A retry batch's ID and its record, reduced to the links to one source.
   typealias Entry = (id: UUIDv7, record: RetryRecord)
 
@@ -37,8 +39,11 @@ struct RetryRegistry {
   /// The source batches of each retry.
   private var sources: [UUIDv7: Set<UUIDv7>] = [:]
 
+  func batchAdded(_ batch: AddedBatch) { if let retry = batch.retry { register(batch.id, retry) } }
+  func batchRemoved(_ removal: inout BatchRemoval) { forget(removal.id) }
+
   /// Indexes the retry `id` under each of its sources. Replaces an earlier record of the same retry.
-  mutating func register(_ id: UUIDv7, _ record: RetryRecord) {
+  func register(_ id: UUIDv7, _ record: RetryRecord) {
     forget(id)
     let links = Dictionary(grouping: record.links, by: \.source)
     for source in record.sources {
@@ -50,7 +55,7 @@ struct RetryRegistry {
     }
   }
 
-  mutating func forget(_ id: UUIDv7) {
+  func forget(_ id: UUIDv7) {
     for source in sources.removeValue(forKey: id) ?? [] {
       entries[source]?.removeAll { $0.id == id }
       if entries[source]?.isEmpty == true { entries[source] = nil }

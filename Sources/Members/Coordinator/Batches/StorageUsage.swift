@@ -11,10 +11,10 @@ struct StorageUsage {
   /// Bytes of ended batches, which retention may delete.
   private let finished: Int
 
-  init(_ registry: BatchRegistry) {
-    limit = registry.retentionPolicy.bytes
-    running = registry.journal.activeFootprint.stored
-    finished = registry.journal.byteCount - running
+  init(of journal: Journal, limit: Int) {
+    self.limit = limit
+    running = journal.activeFootprint.stored
+    finished = journal.byteCount - running
   }
 
   var runningShare: Double { Double(running) / Double(max(1, limit)) }

@@ -11,7 +11,7 @@ import Net
 /// again after its restart. Receivers can detect duplicates by the batch ID.
 ///
 /// Guarded by: the loop's thread, which `watch` asserts.
-final class Callbacks: BatchFollower, @unchecked Sendable {
+final class Callbacks: BatchObserver, BatchFollower, @unchecked Sendable {
   /// The pending callback of one ended batch.
   private final class Callback {
     let batch: BatchRecord
@@ -84,9 +84,10 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   var pending: Int { callbacks.count }
 
   /// Sends the batch's pending callback, if it has one, as soon as the batch has ended.
-  func watch(_ batch: BatchRecord) {
+  func batchAdded(_ added: AddedBatch) {
     loop.assertCurrent()
-    guard batch.callback?.isPending == true, !isClosed else { return }
+    // A batch with a pending callback is always in memory.
+    guard let batch = added.record, batch.callback?.isPending == true, !isClosed else { return }
     newestBatch = max(newestBatch ?? batch.id, batch.id)
     if batch.outcome == nil { batch.follow(self) } else { begin(batch) }
   }
@@ -98,7 +99,8 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   }
 
   /// Cancels the callback of a batch that a client or retention has deleted.
-  func forget(_ batch: BatchRecord) {
+  func batchRemoved(_ removal: inout BatchRemoval) {
+    guard let batch = removal.record else { return }
     batch.unfollow(self)
     guard let callback = callbacks.removeValue(forKey: batch.id) else { return }
     log.warning("callback_dropped", ["batch": batch.id.text, "why": "the batch is no longer kept"])

@@ -18,7 +18,7 @@ enum BatchRow {
       $0.member("id", batch.id.text)
       $0.member("name", ifPresent: batch.name.map { String($0.prefix(maxNameLength)) })
       $0.member("owner", ifPresent: batch.manifest.owner)
-      if isSegment { $0.member("queue", ifPresent: batch.manifest.queue?.name) }
+      if isSegment { $0.member("queue", ifPresent: batch.manifest.kind.membership?.name) }
       $0.member("state", BatchDocument.state(of: batch))
       $0.member("paused", progress.isPaused && batch.outcome == nil)
       $0.member("total", batch.total)

@@ -21,6 +21,9 @@ struct DashboardFrame {
 
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
+  private let retention: BatchRetention
+  private let queues: QueueRegistry
+  private let journal: Journal
   private let keeper: ResultKeeper
   private let fencing: Fencing
   /// The top-level JSON members that are sent in full whenever they change.
@@ -40,9 +43,15 @@ struct DashboardFrame {
   /// The time of the latest `update`, in RFC 3339 format.
   private var time = ""
 
-  init(dispatcher: Dispatcher, registry: BatchRegistry, keeper: ResultKeeper, fencing: Fencing) {
+  init(
+    dispatcher: Dispatcher, registry: BatchRegistry, retention: BatchRetention, queues: QueueRegistry, journal: Journal,
+    keeper: ResultKeeper, fencing: Fencing
+  ) {
     self.dispatcher = dispatcher
     self.registry = registry
+    self.retention = retention
+    self.queues = queues
+    self.journal = journal
     self.keeper = keeper
     self.fencing = fencing
   }
@@ -59,24 +68,24 @@ struct DashboardFrame {
     rates = keeper.tally.rates(at: now)
     parts = [
       ("cluster", cluster), ("problems", problems.json), ("problems_omitted", Self.json { $0.int(problems.omitted) }),
-      ("segments", Self.json { $0.int(registry.queues?.segmentCount ?? 0) }),
+      ("segments", Self.json { $0.int(queues.segmentCount) }),
       ("rate_per_s", Self.json { $0.double(Self.roundedToTenths(keeper.tally.rate(at: now))) }),
-      ("storage", Self.json { $0.object { StorageUsage(registry).write(into: &$0) } }),
+      ("storage", Self.json { $0.object { retention.usage.write(into: &$0) } }),
     ]
     parts += totals(at: now)
     batchCount = registry.count
-    let rows = Self.shown(in: registry).map {
-      BatchRow.make(of: $0, dispatcher.progress(of: $0), isSegment: registry.isSegment($0.id), at: now)
+    let rows = shownBatches().map {
+      BatchRow.make(of: $0, dispatcher.progress(of: $0), isSegment: queues.isSegment($0.id), at: now)
     }
     batches.replace(by: rows)
   }
 
   /// Returns the batches to list. The `top` command shows segments but the web dashboard hides them, so additional
   /// batches are included to fill the dashboard's list.
-  private static func shown(in registry: BatchRegistry) -> [BatchRecord] {
+  private func shownBatches() -> [BatchRecord] {
     let newest = registry.shortList(of: CoordinatorLimits.maxDashboardBatches)
-    guard newest.contains(where: { registry.isSegment($0.id) }) else { return newest }
-    let others = registry.shortList(of: CoordinatorLimits.maxDashboardBatches, includesSegments: false)
+    guard newest.contains(where: { queues.isSegment($0.id) }) else { return newest }
+    let others = registry.shortList(of: CoordinatorLimits.maxDashboardBatches, excluding: queues.isSegment)
     return newest + others.filter { batch in !newest.contains { $0 === batch } }
   }
 
@@ -87,7 +96,7 @@ struct DashboardFrame {
         $0.member("version", Release.version)
         $0.member("draining", dispatcher.isDraining)
         $0.key("journal")
-        if let failure = registry.journal.engine.failure { $0.string(failure.text) } else { $0.null() }
+        if let failure = journal.engine.failure { $0.string(failure.text) } else { $0.null() }
         guard let (member, expiry) = report.firstExpiry else { return }
         $0.object("certificate") {
           $0.member("member", member)

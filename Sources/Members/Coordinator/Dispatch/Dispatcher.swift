@@ -27,6 +27,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   let findings: FindingRedaction
 
   private let registry: BatchRegistry
+  private let retention: BatchRetention
+  private let journal: Journal
   private let keeper: ResultKeeper
   private let secrets: SecretStore
   private let nodes: NodeRegistry
@@ -50,10 +52,13 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   private var capacityTimer: LoopTimer?
 
   init(
-    registry: BatchRegistry, keeper: ResultKeeper, secrets: SecretStore, nodes: NodeRegistry, fencing: Fencing,
-    leases: LeaseBroker, controller: BatchController, transport: ShardTransport, loop: EventLoop, log: Log
+    registry: BatchRegistry, retention: BatchRetention, journal: Journal, keeper: ResultKeeper, secrets: SecretStore,
+    nodes: NodeRegistry, fencing: Fencing, leases: LeaseBroker, controller: BatchController, transport: ShardTransport,
+    loop: EventLoop, log: Log
   ) {
     self.registry = registry
+    self.retention = retention
+    self.journal = journal
     self.keeper = keeper
     self.secrets = secrets
     self.nodes = nodes
@@ -102,7 +107,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     batch.lastKnownProgress.isPaused = recovery.isPaused
     batch.restoredStopReason = recovery.stopReason
     let losses = recovery.losses.map { batch.lossReport($0) }
-    registry.journal.writer.feed(
+    journal.writer.feed(
       .batchRestored(
         RestoredBatch(id: batch.id, recovery: recovery, acceptedAt: batch.createdInstant, losses: losses)))
     pauseIfSecretsAreMissing(batch)
@@ -412,29 +417,29 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   /// Why dispatch is paused for lack of journal capacity; nil if it is not.
   var backpressureReason: String? {
     guard isFull else { return nil }
-    let engine = registry.journal.engine
+    let engine = journal.engine
     if let failure = engine.failure { return failure.text }
     if pendingBytes > JournalLimits.maxPendingResultBytes { return "the disk cannot keep up with the results" }
     return "results have reached the storage limit: cancel batches, purge finished ones, or raise --keep"
   }
 
   /// The size of the results that are not durable yet, including those that have not been appended to the journal.
-  private var pendingBytes: Int { registry.journal.engine.pendingBytes + keeper.waitingBytes }
+  private var pendingBytes: Int { journal.engine.pendingBytes + keeper.waitingBytes }
 
   /// Pauses dispatch while results exceed the storage limit, or while the journal is failing or lagging. Resumes
   /// dispatch afterward.
   private func checkCapacity() {
-    let engine = registry.journal.engine
+    let engine = journal.engine
     let lags = pendingBytes > JournalLimits.maxPendingResultBytes
     // `freeSpace` deletes finished batches as needed, and returns whether more results fit.
-    let isFull = !registry.freeSpace() || engine.failure != nil || lags
+    let isFull = !retention.freeSpace() || engine.failure != nil || lags
     if isFull != self.isFull {
       self.isFull = isFull
       if isFull, engine.failure == nil {
         if lags {
           log.info("journal_lags", ["pending_bytes": "\(pendingBytes)", "effect": "dispatch is paused"])
         } else {
-          log.warning("no_room", ["bytes": "\(registry.journal.byteCount)", "effect": "dispatch is paused"])
+          log.warning("no_room", ["bytes": "\(journal.byteCount)", "effect": "dispatch is paused"])
         }
       }
       feed(.full(isFull))

@@ -10,13 +10,14 @@ import Loop
 final class JournalEffects: @unchecked Sendable {
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
+  private let writer: JournalWriter
   private let keeper: ResultKeeper
   private let loop: EventLoop
-  private var writer: JournalWriter { registry.journal.writer }
 
-  init(dispatcher: Dispatcher, registry: BatchRegistry, keeper: ResultKeeper, loop: EventLoop) {
+  init(dispatcher: Dispatcher, registry: BatchRegistry, writer: JournalWriter, keeper: ResultKeeper, loop: EventLoop) {
     self.dispatcher = dispatcher
     self.registry = registry
+    self.writer = writer
     self.keeper = keeper
     self.loop = loop
     writer.onEffect = { [weak self] in self?.perform($0) }

@@ -23,7 +23,7 @@ final class ResultKeeper {
   var onEnded: (BatchRecord) -> Void = { _ in }
   /// The number of open result streams.
   var openStreamCount = 0
-  private let uptime: () -> Int64
+  private let uptime: CumulativeUptime
   /// Statistics about the results of all batches, for the cluster's status.
   private(set) var tally: ResultTally
   /// Statistics by host or custom rate limit key.
@@ -39,9 +39,7 @@ final class ResultKeeper {
   /// Limits how many results are encoded inline in one event loop iteration.
   private let budget: TurnBudget
 
-  /// - Parameter uptime: returns the total time in milliseconds that coordinators have been running on this
-  ///   journal.
-  init(loop: EventLoop, log: Log, writer: JournalWriter, uptime: @escaping () -> Int64) {
+  init(loop: EventLoop, log: Log, writer: JournalWriter, uptime: CumulativeUptime) {
     self.loop = loop
     self.log = log
     self.writer = writer
@@ -182,7 +180,7 @@ final class ResultKeeper {
     // Return the items that wait for a retry to their input pools, because this batch will not retry them.
     batch.feeder?.endBackoff()
     let conclude = { [self] in
-      writer.feed(.concluded(batch.id, batch.storedOutcome(progress, at: WallClock.now, uptime: uptime())))
+      writer.feed(.concluded(batch.id, batch.storedOutcome(progress, at: WallClock.now, uptime: uptime.now)))
     }
     if let delivery = batch.delivery { delivery.finish(conclude) } else { conclude() }
   }
@@ -194,7 +192,7 @@ final class ResultKeeper {
     batch.journal.ended()
     batch.finish(outcome.progress, at: outcome.finishedAt, uptime: outcome.uptimeAtEnd, growth: outcome.growth)
     onEnded(batch)
-    guard batch.manifest.schedule == nil else { return }
+    guard !batch.manifest.kind.isDefinition else { return }
     let counts = outcome.progress.counts
     tally.recordEnd(of: BatchLabel(batch), counts, at: loop.now)
     log.info(

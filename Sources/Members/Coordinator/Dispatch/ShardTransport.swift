@@ -21,6 +21,7 @@ final class ShardTransport: @unchecked Sendable {
   private(set) var dispatchTimes = DurationHistogram()
 
   private let registry: BatchRegistry
+  private let journal: Journal
   private let keeper: ResultKeeper
   private let secrets: SecretStore
   private let nodes: NodeRegistry
@@ -49,15 +50,16 @@ final class ShardTransport: @unchecked Sendable {
   /// The request bodies of shards that are not sent yet, because the journal must first record the intent to send them.
   private var bodies: [ShardID: ShardBody] = [:]
 
-  private var writer: JournalWriter { registry.journal.writer }
+  private var writer: JournalWriter { journal.writer }
   private var sender: ShardSender { fencing.sender }
 
   init(
-    registry: BatchRegistry, keeper: ResultKeeper, secrets: SecretStore, nodes: NodeRegistry, fencing: Fencing,
-    leases: LeaseBroker, controller: BatchController, requestBuilder: MemberRequestBuilder, loop: EventLoop, log: Log,
-    client: HTTPClient, control: HTTPClient
+    registry: BatchRegistry, journal: Journal, keeper: ResultKeeper, secrets: SecretStore, nodes: NodeRegistry,
+    fencing: Fencing, leases: LeaseBroker, controller: BatchController, requestBuilder: MemberRequestBuilder,
+    loop: EventLoop, log: Log, client: HTTPClient, control: HTTPClient
   ) {
     self.registry = registry
+    self.journal = journal
     self.keeper = keeper
     self.secrets = secrets
     self.nodes = nodes
@@ -227,7 +229,7 @@ final class ShardTransport: @unchecked Sendable {
   /// The durable length of the batch's results log. Nodes remember it, so that a later coordinator whose log is shorter
   /// can detect that its journal is stale.
   private func durableBytes(of batch: UUIDv7) -> Int {
-    let engine = registry.journal.engine
+    let engine = journal.engine
     let log = LogID(batch, .results)
     return engine.end(of: log) - engine.pendingBytes(of: log)
   }

@@ -94,7 +94,7 @@ extension BatchDoubt {
   }
 
   func stopReason(of batch: BatchManifest) -> String {
-    let choices = batch.queue.map { Self.choices(forQueue: $0.name) } ?? Self.choices(for: batch.id.text)
+    let choices = batch.kind.membership.map { Self.choices(forQueue: $0.name) } ?? Self.choices(for: batch.id.text)
     return "\(cause.text), so its unfinished tasks may have run already; \(choices)"
   }
 }

@@ -105,8 +105,11 @@ final class Fencing: @unchecked Sendable {
   /// Registers a batch that an earlier process left unfinished. Call this before `begin`.
   func inherit(_ batch: BatchManifest, resultBytes: Int) {
     inheritedResultBytes[batch.id] = resultBytes
-    if let queue = batch.queue?.queue { inheritedQueues.insert(queue) }
-    if batch.schedule != nil, let name = batch.name { inheritedSchedules.insert(name) }
+    switch batch.kind {
+    case .ordinary: break
+    case .segment(let membership): inheritedQueues.insert(membership.queue)
+    case .definition: if let name = batch.name { inheritedSchedules.insert(name) }
+    }
   }
 
   /// Creates the machine, and passes it the nodes that have been reported so far.
@@ -231,7 +234,7 @@ final class Fencing: @unchecked Sendable {
     let batches = registry.all.filter(isCoveredByDoubt).sorted { $0.id < $1.id }
     guard !batches.isEmpty else { return feed(.doubtRecorded) }
     // A schedule in doubt is logged as a problem.
-    if case let count = batches.count(where: { $0.manifest.schedule == nil }), count > 0 {
+    if case let count = batches.count(where: { !$0.manifest.kind.isDefinition }), count > 0 {
       log.warning("batches_in_doubt", ["batches": "\(count)", "cause": cause.text, "way_out": BatchDoubt.choices()])
     }
     var pendingBatches = batches.count
@@ -246,7 +249,8 @@ final class Fencing: @unchecked Sendable {
   private func isCoveredByDoubt(_ batch: BatchRecord) -> Bool {
     let manifest = batch.manifest
     let isInherited =
-      inheritedResultBytes[batch.id] != nil || manifest.queue.map { inheritedQueues.contains($0.queue) } == true
+      inheritedResultBytes[batch.id] != nil
+      || manifest.kind.membership.map { inheritedQueues.contains($0.queue) } == true
       || manifest.scheduleName.map(inheritedSchedules.contains) == true
     // Even a batch submitted after this process started may have taken pool items that the other coordinator has used.
     let pools = manifest.poolJoin?.sources ?? []

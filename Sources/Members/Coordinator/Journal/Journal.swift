@@ -20,6 +20,8 @@ final class Journal {
   /// The storage of the pools that hold dead letters (copies of the failed tasks of queues), which counts toward no
   /// quota.
   let deadLetters = StorageLedger()
+  /// The directories of batches and pools that could not be read at startup.
+  var unreadablePaths: [String] = []
   private var batches: [UUIDv7: BatchJournal] = [:]
   private var pools: [UUIDv7: PoolJournal] = [:]
   /// The ended batches whose index is in memory, least recently indexed first. Reading an ended batch loads its index,

@@ -17,7 +17,7 @@ extension PoolRegistry {
     // A withheld pool hands out no items, because an unreadable batch may already have used them.
     for id in restored.withheld {
       log.error("pool_withheld", ["pool": id.text, "why": "a batch that may take from it is unreadable"])
-      registry.withheldPools.append(id)
+      withheld.append(id)
     }
     for recovery in restored.all { restore(recovery, taken) }
     restoredPools = restored

@@ -20,7 +20,7 @@ extension PoolRegistry {
     for pool in byName.values {
       pool.usedUpSince = isUsedUp(pool) ? pool.usedUpSince ?? now : nil
     }
-    let age = registry.retentionPolicy.age.inNanoseconds / 1_000_000
+    let age = retention.policy.age.inNanoseconds / 1_000_000
     while dropUsedUp(since: now - age) {}
   }
 

@@ -14,10 +14,11 @@ import Net
 ///
 /// Guarded by: the loop's thread, which `feed` asserts.
 final class PoolRegistry: @unchecked Sendable {
-  let registry: BatchRegistry
+  let retention: BatchRetention
   let loop: EventLoop
   let journal: Journal
   let log: Log
+  private let registry: BatchRegistry
   private let dispatcher: Dispatcher
   /// Knows which pools may be out of date because this coordinator runs on a stale copy of the journal.
   private let fencing: Fencing
@@ -47,18 +48,24 @@ final class PoolRegistry: @unchecked Sendable {
   /// The pools as recovered from the journal, which are needed while the batches are restored at startup. Nil
   /// afterward.
   var restoredPools: RestoredPools?
+  /// Pools that are not served, because a batch that may use their items is unreadable. Backups still include them.
+  var withheld: [UUIDv7] = []
   private var random = SystemRandomNumberGenerator()
 
-  init(dispatcher: Dispatcher, registry: BatchRegistry, fencing: Fencing, loop: EventLoop, log: Log) {
+  init(
+    dispatcher: Dispatcher, registry: BatchRegistry, retention: BatchRetention, journal: Journal, fencing: Fencing,
+    loop: EventLoop, log: Log
+  ) {
     self.dispatcher = dispatcher
     self.registry = registry
     self.fencing = fencing
     self.loop = loop
     self.log = log
-    journal = registry.journal
+    self.retention = retention
+    self.journal = journal
     dispatcher.onInputHandled = { [unowned self] in scheduleRefill() }
-    registry.dropUsedUpPool = { [unowned self] in dropUsedUp(since: nil) }
-    registry.hasUsedUpPool = { [unowned self] in byName.values.contains(where: isUsedUp) }
+    retention.dropUsedUpPool = { [unowned self] in dropUsedUp(since: nil) }
+    retention.hasUsedUpPool = { [unowned self] in byName.values.contains(where: isUsedUp) }
     journal.writer.onItemsAdded = { [weak self] in self?.itemsAdded($1, to: $0, $2) }
     journal.writer.onPoolClosed = { [weak self] in self?.feed(.poolClosed($0)) }
   }
@@ -279,7 +286,7 @@ final class PoolRegistry: @unchecked Sendable {
 
   /// Whether tasks may be created: the journal is writable, the coordinator is not shutting down, and there is storage
   /// space. Reading this property may delete ended batches to free space.
-  var hasCapacity: Bool { journal.engine.failure == nil && !isDraining && registry.freeSpace() }
+  var hasCapacity: Bool { journal.engine.failure == nil && !isDraining && retention.freeSpace() }
 
   /// Queues the feeder for a turn, in which it builds a bounded number of tasks.
   func enqueue(_ feeder: PoolFeeder) {
@@ -331,8 +338,8 @@ final class PoolRegistry: @unchecked Sendable {
   func close() {
     retryTimer?.cancel()
     dispatcher.onInputHandled = {}
-    registry.dropUsedUpPool = { false }
-    registry.hasUsedUpPool = { false }
+    retention.dropUsedUpPool = { false }
+    retention.hasUsedUpPool = { false }
   }
 
   /// Breaks the reference cycles after the journal is closed. Feeders and deliveries retain this object, so that it

@@ -14,7 +14,7 @@ struct BatchLabel {
 
 extension BatchLabel {
   init(_ batch: BatchRecord) {
-    let queue = batch.manifest.queue
+    let queue = batch.manifest.kind.membership
     self.init(id: batch.id, name: batch.name, queue: queue?.name, owner: queue?.queue ?? batch.id)
   }
 }

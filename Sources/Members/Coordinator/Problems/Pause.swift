@@ -25,7 +25,8 @@ struct Pause {
     let paused = loads.filter { $0.batch.isPaused && !$0.batch.awaitsStopReason && !$0.load.isCancelled }
     var pauses: [UUIDv7: Pause] = Dictionary(minimumCapacity: paused.count)
     for (batch, load) in paused {
-      pauses[batch.manifest.queue?.queue ?? batch.id, default: Pause(batch)].add(batch, waiting: load.counts.waiting)
+      pauses[batch.manifest.kind.membership?.queue ?? batch.id, default: Pause(batch)].add(
+        batch, waiting: load.counts.waiting)
     }
     return pauses.values.lazy.filter { $0.tasks > 0 }.map { $0.problem(secrets) }
   }

@@ -17,7 +17,8 @@ final class ProblemWatch {
   private static let maxStreamed = 10
 
   private let dispatcher: Dispatcher
-  private let registry: BatchRegistry
+  private let retention: BatchRetention
+  private let journal: Journal
   private let nodes: NodeRegistry
   private let log: Log
   private let queues: QueueProblems
@@ -34,15 +35,15 @@ final class ProblemWatch {
 
   init(
     queues: QueueProblems, schedules: ScheduleHealth, tasks: TaskProblems, limits: LimitNotices, dispatcher: Dispatcher,
-    registry: BatchRegistry,
-    nodes: NodeRegistry, log: Log
+    retention: BatchRetention, journal: Journal, nodes: NodeRegistry, log: Log
   ) {
     self.queues = queues
     self.schedules = schedules
     self.tasks = tasks
     self.limits = limits
     self.dispatcher = dispatcher
-    self.registry = registry
+    self.retention = retention
+    self.journal = journal
     self.nodes = nodes
     self.log = log
   }
@@ -72,11 +73,11 @@ final class ProblemWatch {
   }
 
   /// `ignareo doctor` fails on full storage, so that problem must agree with what a submission gets at the same time.
-  func refreshIfStorageChanged(at now: Instant) { if wasFull != registry.refusesBatches() { refresh(at: now) } }
+  func refreshIfStorageChanged(at now: Instant) { if wasFull != retention.refusesBatches() { refresh(at: now) } }
 
   private func storageProblems() -> [ClusterProblem] {
     var problems: [ClusterProblem] = []
-    if let cause = dispatcher.backpressureReason ?? registry.journal.engine.failure?.text {
+    if let cause = dispatcher.backpressureReason ?? journal.engine.failure?.text {
       let text = Redactor().text(cause)
       problems.append(
         ClusterProblem(
@@ -84,8 +85,8 @@ final class ProblemWatch {
           message: "nothing new is sent: \(text). Batches continue by themselves when the journal can be written"
         ) { $0.member("text", text) })
     }
-    let usage = StorageUsage(registry)
-    wasFull = registry.refusesBatches()
+    let usage = retention.usage
+    wasFull = retention.refusesBatches()
     if wasFull {
       problems.append(
         ClusterProblem(

@@ -17,18 +17,18 @@ struct QueueProblems {
   private static let dropWarningDuration = Duration.seconds(3_600)
 
   private let queues: QueueRegistry
-  private let registry: BatchRegistry
+  private let retention: BatchRetention
   private let quota: AdditionQuota
 
-  init(queues: QueueRegistry, registry: BatchRegistry, quota: AdditionQuota) {
+  init(queues: QueueRegistry, retention: BatchRetention, quota: AdditionQuota) {
     self.queues = queues
-    self.registry = registry
+    self.retention = retention
     self.quota = quota
   }
 
   func all(at now: Instant) -> [ClusterProblem] {
     guard !queues.all.isEmpty else { return [] }
-    let isStorageFull = registry.isFull()
+    let isStorageFull = retention.isFull()
     let usage = queues.deadLetters.retention.usage
     var problems: [ClusterProblem] = []
     for queue in queues.all {

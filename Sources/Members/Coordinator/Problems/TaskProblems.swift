@@ -22,15 +22,19 @@ struct TaskProblems {
 
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
+  private let queues: QueueRegistry
   /// Provides the `tally` of results: their total, and the recent failures and retries.
   private let keeper: ResultKeeper
   private let secrets: SecretStore
   /// The total number of results at the previous call of `all(at:)`. `silence` uses it to detect a lack of progress.
   private var previousResultCount = 0
 
-  init(dispatcher: Dispatcher, registry: BatchRegistry, keeper: ResultKeeper, secrets: SecretStore) {
+  init(
+    dispatcher: Dispatcher, registry: BatchRegistry, queues: QueueRegistry, keeper: ResultKeeper, secrets: SecretStore
+  ) {
     self.dispatcher = dispatcher
     self.registry = registry
+    self.queues = queues
     self.keeper = keeper
     self.secrets = secrets
   }
@@ -44,7 +48,7 @@ struct TaskProblems {
     // List the failed tasks of recent batches only when all batches are idle, and no `errors` problem covers them
     // already. A queue may always have a task.
     let isIdle = loads.allSatisfy {
-      $0.batch.manifest.queue != nil || $0.load.counts.waiting + $0.load.counts.running == 0
+      $0.batch.manifest.kind.isSegment || $0.load.counts.waiting + $0.load.counts.running == 0
     }
     let includesErrors = isIdle && !failures.contains { $0.cause == .errors }
     let problems = [
@@ -139,9 +143,7 @@ struct TaskProblems {
       // Cap the counts at the failures that are still unresolved. A segment (one of the batches that make up a queue)
       // still counts failures that were retried or discarded, so its cap is the number of its remaining dead letters.
       // Any other batch has no cap while it exists, and a cap of 0 once it is deleted.
-      let maxCount =
-        batch.queue != nil
-        ? registry.queues?.deadLetterCount(of: batch.id) ?? 0 : registry.contains(batch.id) ? .max : 0
+      let maxCount = batch.queue != nil ? queues.deadLetterCount(of: batch.id) : registry.contains(batch.id) ? .max : 0
       unknown[batch.queue, default: Outcomes()].add(min(counts.unknown, maxCount), of: batch)
       if includesErrors, batch.queue == nil { failed.add(min(counts.error, maxCount), of: batch) }
     }

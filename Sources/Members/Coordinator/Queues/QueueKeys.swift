@@ -43,7 +43,7 @@ final class QueueKeys {
   /// Records that the addition is stored in the segment, so that a repeated request is recognized.
   func bind(_ addition: BatchManifest.Addition, to segment: BatchRecord) {
     release(addition.scopedKey)
-    keys[segment.manifest.queue?.kind ?? .ordinary].recordAccepted(addition, to: segment.id)
+    keys[segment.manifest.kind.membership?.kind ?? .ordinary].recordAccepted(addition, to: segment.id)
   }
 
   /// Selects the segments to read keys from. Their logs are not read until the next addition, so that idle queues do

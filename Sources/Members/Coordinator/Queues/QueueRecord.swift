@@ -41,6 +41,9 @@ final class QueueRecord: BatchFollower {
   private let factory: SegmentFactory
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
+  private let retention: BatchRetention
+  private let journal: Journal
+  private let uptime: CumulativeUptime
   private let controller: BatchController
   private let keeper: ResultKeeper
   private let loop: EventLoop
@@ -60,25 +63,28 @@ final class QueueRecord: BatchFollower {
 
   init(
     _ membership: QueueMembership, owner: String?, _ factory: SegmentFactory, _ store: DeadLetterStore,
-    _ copier: DeadLetterCopier, dispatcher: Dispatcher, registry: BatchRegistry, controller: BatchController,
-    keeper: ResultKeeper, loop: EventLoop
+    _ copier: DeadLetterCopier, dispatcher: Dispatcher, registry: BatchRegistry, retention: BatchRetention,
+    journal: Journal, uptime: CumulativeUptime, controller: BatchController, keeper: ResultKeeper, loop: EventLoop
   ) {
     self.membership = membership
     self.owner = owner
     self.factory = factory
     self.dispatcher = dispatcher
     self.registry = registry
+    self.retention = retention
+    self.journal = journal
+    self.uptime = uptime
     self.controller = controller
     self.keeper = keeper
     self.loop = loop
     idempotencyKeys = QueueKeys(registry, on: loop)
     rotationWaiters = WaitList(on: loop)
-    deadLetters = DeadLetters(of: membership.queue, idempotencyKeys, store, copier, registry, on: loop)
-    let limits = QueueChain.Limits(keepBytes: registry.retentionPolicy.bytes)
+    deadLetters = DeadLetters(of: membership.queue, idempotencyKeys, store, copier, on: loop)
+    let limits = QueueChain.Limits(keepBytes: retention.policy.bytes)
     chain = QueueChain(
       id: membership.queue, holdsResults: membership.holdsResults, limits: limits,
       generation: .random(in: 0...UInt32.max))
-    registry.journal.ledger.add(account)
+    journal.ledger.add(account)
     deadLetters.onRetrySettled = { [weak self] in self?.resumeAdditions() }
   }
 
@@ -99,7 +105,7 @@ final class QueueRecord: BatchFollower {
   /// The queue's settings, preferably from the oldest open ordinary segment. A newer segment may lack a change until
   /// the handover, and a crash may leave a change in only one kind of segment.
   var settings: QueueSettings {
-    (openSegments.first { $0.manifest.queue?.kind == .ordinary } ?? current)?.change.queue ?? QueueSettings()
+    (openSegments.first { $0.manifest.kind.membership?.kind == .ordinary } ?? current)?.change.queue ?? QueueSettings()
   }
   /// The default task fields, as JSON.
   var defaults: [UInt8]? { settings.defaults(over: current?.manifest.defaults) }
@@ -148,11 +154,10 @@ final class QueueRecord: BatchFollower {
     heads = PerKind { kind in chain.newest(kind).flatMap { $0.end == nil ? registry[$0.id] : nil } }
   }
 
-  /// Adds a new or restored segment. The segment is pinned (protected from deletion) until the chain releases it.
+  /// Adds a new or restored segment. Retention keeps it until the chain releases it.
   func insert(_ id: UUIDv7, _ record: SegmentRecord) {
     let number = record.membership.number
-    registry.pin(id)
-    chain.insert(id, number: number, kind: record.membership.kind, at: registry.uptime.now)
+    chain.insert(id, number: number, kind: record.membership.kind, at: uptime.now)
     updateHeads()
     isHandedOver = false
     if let summary = record.summary { return finish(number, summary) }
@@ -163,7 +168,8 @@ final class QueueRecord: BatchFollower {
 
   /// Called when a segment's batch changes. Passes its new result count to the chain, and notifies the consumers.
   func batchDidChange(_ segment: BatchRecord) {
-    guard let number = segment.manifest.queue?.number, chain[number]?.resultCount != segment.resultCount else { return }
+    guard let number = segment.manifest.kind.membership?.number, chain[number]?.resultCount != segment.resultCount
+    else { return }
     chain.publish(number, results: segment.resultCount)
     notifyConsumers()
     // Only closed segments can be freed. Without a rotation, a consumer could read every result and still free no space
@@ -200,7 +206,7 @@ final class QueueRecord: BatchFollower {
   func detachSegment(_ number: Int) {
     guard let id = chain[number]?.id else { return }
     unfollow(id)
-    registry.unpin(id)
+    retention.unpin(id)
     remove(number)
   }
 
@@ -220,7 +226,7 @@ final class QueueRecord: BatchFollower {
     let snapshots = PerKind { kind in
       openSegment(kind).map { segment in
         QueueRotation.Head(
-          tasks: registry.journal.writer.query { $0.offered(to: segment.id) }, results: segment.resultCount,
+          tasks: journal.writer.query { $0.offered(to: segment.id) }, results: segment.resultCount,
           bytes: segment.journal.account.footprint.stored,
           age: (loop.now - segment.createdInstant).inNanoseconds / 1_000_000, isPaused: segment.isPaused)
       }
@@ -259,7 +265,7 @@ final class QueueRecord: BatchFollower {
     next.kind = kind
     // The new segment takes its configuration from `source`.
     let source = openSegment(kind) ?? openSegments.last
-    next.source = source?.manifest.queue?.number
+    next.source = source?.manifest.kind.membership?.number
     registry.find(source?.id ?? last.id) { [self, next] segment in
       guard let segment else { return finishRotation(.unreadable) }
       factory.createSuccessor(of: segment, next) { [self] created in
@@ -308,7 +314,7 @@ final class QueueRecord: BatchFollower {
     }
     // Skip the copy if it is already done, or if its source is already closed. The source is the segment that
     // `membership.source` names, and by default the previous segment.
-    guard !isHandedOver, let newest, let membership = newest.manifest.queue,
+    guard !isHandedOver, let newest, let membership = newest.manifest.kind.membership,
       let source = chain[membership.source ?? membership.number - 1].flatMap({ registry[$0.id] }), source.isOpen
     else { return next(nil) }
     factory.copyConfiguration(from: source, to: newest, next)
@@ -361,12 +367,12 @@ final class QueueRecord: BatchFollower {
   /// - Returns: whether there may be more segments to release.
   @discardableResult func releaseSegments() -> Bool {
     guard !isDropped else { return false }
-    let now = registry.uptime.now
+    let now = uptime.now
     chain.releasable(at: now).forEach(deadLetters.copier.prepareRelease)
     let released = chain.release(
       upTo: CoordinatorLimits.maxDeletionsPerTurn, at: now, where: deadLetters.copier.mayRelease)
     for id in released {
-      if chain.holdsResults { registry.remove(id) } else { registry.unpin(id) }
+      if chain.holdsResults { registry.remove(id) } else { retention.unpin(id) }
     }
     updateAccount()
     return released.count == CoordinatorLimits.maxDeletionsPerTurn

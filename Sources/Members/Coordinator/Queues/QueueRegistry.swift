@@ -11,10 +11,13 @@ import Net
 /// and while running.
 ///
 /// Guarded by: the loop's thread.
-final class QueueRegistry {
+final class QueueRegistry: BatchObserver {
   let deadLetters: DeadLetterStore
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
+  private let retention: BatchRetention
+  private let journal: Journal
+  private let uptime: CumulativeUptime
   private let controller: BatchController
   private let keeper: ResultKeeper
   private let loop: EventLoop
@@ -32,20 +35,23 @@ final class QueueRegistry {
   private var removals: [UUIDv7: QueueRemoval] = [:]
 
   init(
-    factory: SegmentFactory, dispatcher: Dispatcher, registry: BatchRegistry, controller: BatchController,
-    keeper: ResultKeeper, fencing: Fencing, loop: EventLoop, log: Log
+    factory: SegmentFactory, deadLetters: DeadLetterStore, copier: DeadLetterCopier, dispatcher: Dispatcher,
+    registry: BatchRegistry, retention: BatchRetention, journal: Journal, uptime: CumulativeUptime,
+    controller: BatchController, keeper: ResultKeeper, loop: EventLoop, log: Log
   ) {
     self.factory = factory
     self.dispatcher = dispatcher
     self.registry = registry
+    self.retention = retention
+    self.journal = journal
+    self.uptime = uptime
     self.controller = controller
     self.keeper = keeper
     self.loop = loop
     self.log = log
-    deadLetters = DeadLetterStore(registry, on: loop)
-    copier = DeadLetterCopier(
-      deadLetters, dispatcher: dispatcher, registry: registry, fencing: fencing, loop: loop, log: log)
-    registry.queues = self
+    self.deadLetters = deadLetters
+    self.copier = copier
+    copier.queues = self
     deadLetters.onDropped = { [weak self] in self?.reportDropped($1, of: $0, $2) }
   }
 
@@ -93,7 +99,7 @@ final class QueueRegistry {
       switch created {
       case .failure(let problem): creation.resumeAll(problem)
       case .success(let segment):
-        // A queue's ID is the ID of its first segment, for which `segmentAdded` has already been called.
+        // A queue's ID is the ID of its first segment, for which `batchAdded` has already been called.
         queuesByName[name] = queuesByID[segment.id]
         queuesByName[name]?.start()
         creation.resumeAll(nil)
@@ -119,14 +125,15 @@ final class QueueRegistry {
   // MARK: Segments
 
   /// Adds a new or restored segment to its queue, and creates the queue's record if there is none yet.
-  func segmentAdded(_ id: UUIDv7, _ record: SegmentRecord) {
+  func batchAdded(_ batch: AddedBatch) {
+    guard let record = batch.segment else { return }
     let membership = record.membership
     let number = record.membership.number
     let queue =
       queuesByID[membership.queue]
       ?? QueueRecord(
         membership, owner: record.owner, factory, deadLetters, copier, dispatcher: dispatcher, registry: registry,
-        controller: controller, keeper: keeper, loop: loop)
+        retention: retention, journal: journal, uptime: uptime, controller: controller, keeper: keeper, loop: loop)
     queuesByID[membership.queue] = queue
     // A segment number is reused if its batch is unreadable. Once that batch is repaired, two segments have the same
     // number, and the one that was added first becomes an ordinary batch.
@@ -134,8 +141,8 @@ final class QueueRegistry {
       segments[duplicate.id] = nil
       queue.detachSegment(number)
     }
-    segments[id] = (queue, number)
-    queue.insert(id, record)
+    segments[batch.id] = (queue, number)
+    queue.insert(batch.id, record)
   }
 
   func batchEnded(_ batch: BatchRecord) {
@@ -147,7 +154,8 @@ final class QueueRegistry {
   /// Call this when the coordinator has paused the batch.
   func batchStopped(_ id: UUIDv7) { segments[id]?.queue.segmentStopped() }
 
-  func batchRemoved(_ id: UUIDv7) {
+  func batchRemoved(_ removal: inout BatchRemoval) {
+    let id = removal.id
     if let (queue, segment) = locate(id) {
       let name = DeadLetterLogName(queue: queue.membership.queue, segment: id)
       reportDropped(copier.uncopied(in: segment), of: name, "their segment was deleted, and could not be copied")
@@ -160,6 +168,8 @@ final class QueueRegistry {
       removals[queue.membership.queue] = nil
     }
   }
+
+  func batchErased(_ id: UUIDv7) { deadLetters.batchErased(id) }
 
   // MARK: Dead letters
 
@@ -215,7 +225,7 @@ final class QueueRegistry {
   func start() {
     // A cancelled newest segment means that the queue was dropped. If some batches are unreadable, one of them may be a
     // newer segment, so no queue is dropped.
-    let isComplete = registry.unreadablePaths.isEmpty
+    let isComplete = journal.unreadablePaths.isEmpty
     for (_, queue) in queuesByID.sorted(by: { $0.key < $1.key }) {
       if queue.wasCancelled, isComplete {
         drop(queue)
@@ -239,7 +249,7 @@ final class QueueRegistry {
       queue.detachSegment(segment.number)
     }
     queuesByID[queue.membership.queue] = nil
-    if registry.unreadablePaths.isEmpty { deadLetters.queueRemoved(queue.membership.queue) }
+    if journal.unreadablePaths.isEmpty { deadLetters.queueRemoved(queue.membership.queue) }
   }
 
   /// Shuts down. Waiting consumers get an empty page of results, because a proxy would report a closed connection as an

@@ -48,8 +48,9 @@ struct SegmentFactory {
     let draft = creator.makeDraft()
     draft.change = configuration.change
     var manifest = BatchManifest(id: draft.id, createdAt: WallClock.now)
-    manifest.queue = membership(draft.id)
-    manifest.name = manifest.queue?.name
+    let membership = membership(draft.id)
+    manifest.kind = .segment(membership)
+    manifest.name = membership.name
     manifest.isOpen = true
     manifest.owner = configuration.owner
     manifest.defaults = configuration.defaults

@@ -10,7 +10,7 @@ struct SegmentRecord: Sendable {
 
   /// Returns nil for a batch that does not belong to a queue.
   init?(_ manifest: BatchManifest, _ summary: SegmentSummary?) {
-    guard let membership = manifest.queue else { return nil }
+    guard case .segment(let membership) = manifest.kind else { return nil }
     self.membership = membership
     owner = manifest.owner
     self.summary = summary

@@ -56,7 +56,7 @@ extension ClusterView {
       for failure in [JournalFailure.full, .failing("")] {
         $0.sample(engine.failure?.code == failure.code ? 1 : 0, ["reason": failure.code])
       }
-      $0.sample(service.registry.refusesBatches() ? 1 : 0, ["reason": "full"])
+      $0.sample(service.retention.refusesBatches() ? 1 : 0, ["reason": "full"])
       $0.sample(service.isDraining ? 1 : 0, ["reason": "draining"])
       // The states in which another coordinator is, or may be, in charge.
       for standing in [Fence.Standing.deposed(node: ""), .twin(node: ""), .stale(node: "")] {
@@ -64,7 +64,7 @@ extension ClusterView {
       }
     }
     metrics.gauge("ignareo_journal_pending_bytes", "Journal bytes not yet on disk.", engine.pendingBytes)
-    StorageUsage(service.registry).write(into: &metrics)
+    service.retention.usage.write(into: &metrics)
     writePools(into: &metrics)
     metrics.counter(
       "ignareo_hedged_total", "Tasks started a second time while the first attempt still ran.",

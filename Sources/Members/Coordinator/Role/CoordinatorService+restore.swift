@@ -9,8 +9,8 @@ extension CoordinatorService {
   func restore(_ contents: JournalOpening.Contents) {
     loop.assertCurrent()
     // Retention measures age by the cumulative running time of all coordinators, not by the wall clock.
-    registry.uptime = CumulativeUptime(baseMilliseconds: contents.uptime, on: loop)
-    registry.unreadablePaths = contents.unreadable.map(\.path)
+    uptime.resume(at: contents.uptime)
+    journal.unreadablePaths = contents.unreadable.map(\.path)
     for entry in contents.unreadable {
       let path = entry.path
       let reason = entry.reason
@@ -54,7 +54,7 @@ extension CoordinatorService {
     if contents.batchCount > 0 {
       log.info("batches_restored", ["batches": "\(contents.batchCount)", "running": "\(running)"])
     }
-    registry.deleteExpired()
+    retention.deleteExpired()
   }
 
   /// Restores the pools. This must happen before the batches that take items from them are restored.
@@ -82,20 +82,16 @@ extension CoordinatorService {
     }
     switch batch.state {
     case .ended(let endedBatch):
-      let record = BatchRecord(endedBatch, journal: journal.restore(endedBatch), now: loop.now)
-      registry.add(record)
-      registry.bindKey(of: endedBatch.manifest)
-      callbacks.watch(record)
+      registry.add(BatchRecord(endedBatch, journal: journal.restore(endedBatch), now: loop.now))
     case .evicted(let evicted, let key, let retry, let segment):
       // The batch has ended, and stays evicted (on disk only) until a client requests it.
-      registry.add(evicted, batch.id, retry, segment)
-      if let key { registry.bind(key, to: batch.id) }
+      let added = AddedBatch(id: batch.id, endedAt: evicted.endedAt, key: key, retry: retry, segment: segment)
+      registry.add(added, evicted: evicted)
     case .deleted(let key, let endedAt):
       // The batch was deleted, and only its idempotency key remains.
-      registry.remember(
-        key.scoped, of: batch.id, until: endedAt + CoordinatorLimits.idempotencyKeyRetentionMilliseconds)
+      keys.remember(key.scoped, ofDeleted: batch.id, endedAt: endedAt)
     // The database has lost the request that used this idempotency key.
-    case .lost(let key, let time): registry.lostKeys.insert(key, record: batch.id, lostAt: time)
+    case .lost(let key, let time): keys.lost.insert(key, record: batch.id, lostAt: time)
     case .running(let recovery):
       guard let manifest = recovery.manifest else { return }
       let batchJournal = journal.restore(batch.id, recovery)
@@ -105,8 +101,6 @@ extension CoordinatorService {
         log.error("batch_damaged", ["batch": batch.id.text, "what": corruption])
       }
       registry.add(record)
-      registry.bindKey(of: manifest)
-      callbacks.watch(record)
       if manifest.isOpen {
         record.intake = BatchIntake(record, journal.writer, on: loop, additions: recovery.additions)
       }

@@ -11,7 +11,13 @@ import Role
 /// Guarded by: the loop's thread; each entry point either asserts this, or is async and hops to the loop.
 final class CoordinatorService: @unchecked Sendable {
   let loop: EventLoop
+  let uptime: CumulativeUptime
   let registry: BatchRegistry
+  let retention: BatchRetention
+  let keys: IdempotencyKeys
+  let retries = RetryRegistry()
+  let runs = RunIndex()
+  let batchQuota: BatchQuota
   let nodes: NodeRegistry
   /// Writes task results to the journal.
   let keeper: ResultKeeper
@@ -89,10 +95,13 @@ final class CoordinatorService: @unchecked Sendable {
     shardClient = HTTPClient(loop: loop, configuration: configuration)
     serverLimits = HTTPServerLimits(memory: memory)
 
-    let registry = BatchRegistry(journal: journal, retentionPolicy: keep, uptime: CumulativeUptime(on: loop), log: log)
-    self.registry = registry
+    uptime = CumulativeUptime(on: loop)
+    registry = BatchRegistry(journal: journal, loop: loop)
+    keys = IdempotencyKeys(journal: journal, uptime: uptime)
+    retention = BatchRetention(keep, registry: registry, keys: keys, journal: journal, uptime: uptime, log: log)
+    batchQuota = BatchQuota(registry: registry, retention: retention, journal: journal)
     nodes = NodeRegistry()
-    keeper = ResultKeeper(loop: loop, log: log, writer: journal.writer) { registry.uptime.now }
+    keeper = ResultKeeper(loop: loop, log: log, writer: journal.writer, uptime: uptime)
     secrets = SecretStore(vault)
     keyNames = KeyNames(registry)
     fencing = Fencing(
@@ -101,44 +110,53 @@ final class CoordinatorService: @unchecked Sendable {
       on: loop, client: client, requestBuilder: requestBuilder, log: log, sender: { [weak fencing] in fencing?.sender },
       expectedNodes: { [weak nodes] in nodes?.expectedNodes() },
       onRejected: { [weak fencing] in fencing?.feed(.refused(by: $0, $1)) })
-    controller = BatchController(registry: registry, leases: leases, loop: loop, log: log)
+    controller = BatchController(registry: registry, writer: journal.writer, leases: leases, loop: loop, log: log)
     transport = ShardTransport(
-      registry: registry, keeper: keeper, secrets: secrets, nodes: nodes, fencing: fencing, leases: leases,
-      controller: controller, requestBuilder: requestBuilder, loop: loop, log: log, client: shardClient, control: client
-    )
+      registry: registry, journal: journal, keeper: keeper, secrets: secrets, nodes: nodes, fencing: fencing,
+      leases: leases, controller: controller, requestBuilder: requestBuilder, loop: loop, log: log, client: shardClient,
+      control: client)
     dispatcher = Dispatcher(
-      registry: registry, keeper: keeper, secrets: secrets, nodes: nodes, fencing: fencing, leases: leases,
-      controller: controller, transport: transport, loop: loop, log: log)
-    journalEffects = JournalEffects(dispatcher: dispatcher, registry: registry, keeper: keeper, loop: loop)
-    renderer = BatchRenderer(
-      dispatcher: dispatcher, registry: registry, journal: journal, nodes: nodes, fencing: fencing, leases: leases,
-      keyNames: keyNames,
-      loop: loop)
-    callbacks = Callbacks(
-      rules: rules, targets: targets, renderer: renderer, fencing: fencing, journal: journal, loop: loop, log: log)
-    pools = PoolRegistry(dispatcher: dispatcher, registry: registry, fencing: fencing, loop: loop, log: log)
-    creator = BatchCreator(registry: registry, secrets: secrets, callbacks: callbacks, loop: loop, log: log)
+      registry: registry, retention: retention, journal: journal, keeper: keeper, secrets: secrets, nodes: nodes,
+      fencing: fencing, leases: leases, controller: controller, transport: transport, loop: loop, log: log)
+    journalEffects = JournalEffects(
+      dispatcher: dispatcher, registry: registry, writer: journal.writer, keeper: keeper, loop: loop)
+    pools = PoolRegistry(
+      dispatcher: dispatcher, registry: registry, retention: retention, journal: journal, fencing: fencing, loop: loop,
+      log: log)
+    creator = BatchCreator(registry: registry, journal: journal, secrets: secrets, loop: loop, log: log)
+    let deadLetters = DeadLetterStore(registry, journal, keep, uptime, log: log, on: loop)
+    let copier = DeadLetterCopier(
+      deadLetters, dispatcher: dispatcher, registry: registry, retries: retries, journal: journal, keep: keep,
+      uptime: uptime, fencing: fencing, loop: loop, log: log)
     queues = QueueRegistry(
       factory: SegmentFactory(
         creator: creator, dispatcher: dispatcher, controller: controller, secrets: secrets, journal: journal),
-      dispatcher: dispatcher, registry: registry, controller: controller, keeper: keeper, fencing: fencing, loop: loop,
-      log: log)
+      deadLetters: deadLetters, copier: copier, dispatcher: dispatcher, registry: registry, retention: retention,
+      journal: journal, uptime: uptime, controller: controller, keeper: keeper, loop: loop, log: log)
+    renderer = BatchRenderer(
+      dispatcher: dispatcher, registry: registry, retention: retention, retries: retries, queues: queues,
+      journal: journal, nodes: nodes, fencing: fencing, leases: leases, keyNames: keyNames, loop: loop)
+    callbacks = Callbacks(
+      rules: rules, targets: targets, renderer: renderer, fencing: fencing, journal: journal, loop: loop, log: log)
     schedules = ScheduleRegistry(
       registry: registry, creator: creator, secrets: secrets, fencing: fencing, loop: loop, log: log)
     starter = RunStarter(
-      schedules: schedules, registry: registry, creator: creator, dispatcher: dispatcher, secrets: secrets,
-      fencing: fencing, loop: loop, log: log)
+      schedules: schedules, keys: keys, runs: runs, batchQuota: batchQuota, journal: journal, creator: creator,
+      dispatcher: dispatcher, secrets: secrets, fencing: fencing, loop: loop, log: log)
     connectEvents()
   }
 
   /// Installs the callbacks through which the parts notify each other.
   private func connectEvents() {
+    // Retention precedes the queues, which may release a segment as soon as they learn of its end. Callbacks come last,
+    // because their documents include what the others know.
+    registry.observers = [retries, runs, keys, retention, queues, callbacks]
     keeper.onEnded = { [secrets, registry] in
       secrets.erase($0.id)
       registry.batchDidEnd($0)
     }
     starter.tokens = { [weak self] in self?.server?.security.authenticator?.tokens }
-    registry.onRemoved = { [weak callbacks] in callbacks?.forget($0) }
+    controller.onStopped = { [weak queues] in queues?.batchStopped($0) }
     journal.onLostResults = { [weak registry, log] id, count in
       registry?[id]?.recordLostResults(count)
       log.error(
@@ -230,15 +248,15 @@ final class CoordinatorService: @unchecked Sendable {
   ///
   /// - Parameter hasMore: whether the last run left some to delete, in which case the next run follows sooner.
   private func scheduleRetention(hasMore: Bool = false) {
-    let delay = hasMore ? CoordinatorLimits.retentionStep : registry.retentionPolicy.interval
+    let delay = hasMore ? CoordinatorLimits.retentionStep : retention.policy.interval
     retentionTimer = loop.schedule(after: delay) { [weak self] in
       guard let self else { return }
       let hasMoreSegments = !fencing.isFenced && queues.sweep()
-      let hasMore = registry.deleteExpired() || hasMoreSegments
+      let hasMore = retention.deleteExpired() || hasMoreSegments
       // Even an idle coordinator must delete a batch that exceeds the size limit once the batch is no longer protected.
-      _ = registry.freeSpace()
-      pools.dropOld(at: registry.uptime.now)
-      journal.engine.save(uptime: registry.uptime.now)
+      _ = retention.freeSpace()
+      pools.dropOld(at: uptime.now)
+      journal.engine.save(uptime: uptime.now)
       scheduleRetention(hasMore: hasMore)
     }
   }
@@ -297,7 +315,7 @@ final class CoordinatorService: @unchecked Sendable {
           retentionTimer.cancel()
           // Save the cumulative running time. The timer is nil after a failed startup, which may not have read the
           // stored value and so must not overwrite it.
-          journal.engine.save(uptime: registry.uptime.now)
+          journal.engine.save(uptime: uptime.now)
         }
         starter.close()
         pools.close()
@@ -331,6 +349,7 @@ final class CoordinatorService: @unchecked Sendable {
     journal.engine.onFailureChanged = {}
     journal.writer.dropRequests()
     api.close()
+    registry.observers = []
     pools.detachBatches()
     for batch in registry.all { batch.detach() }
   }

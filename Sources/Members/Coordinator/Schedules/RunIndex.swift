@@ -6,7 +6,9 @@ import Cron
 /// and the tick. No client can send such a key, because a header cannot contain a line break.
 ///
 /// Runs outlive their schedule, and belong to a later one with the same name.
-struct RunIndex {
+///
+/// Guarded by: the loop's thread.
+final class RunIndex: BatchObserver {
   struct Run {
     let id: UUIDv7
     let tick: Timestamp
@@ -15,6 +17,7 @@ struct RunIndex {
   /// By the schedule's name, in the order of their ticks.
   private var runs: [String: [Run]] = [:]
   private var unfinished: [String: Set<UUIDv7>] = [:]
+  private var scheduleOfRun: [UUIDv7: String] = [:]
 
   private subscript(schedule: String) -> [Run] { runs[schedule] ?? [] }
 
@@ -33,23 +36,26 @@ struct RunIndex {
     return newestFirst(of: schedule, at: now).first { !unfinished.contains($0.id) }
   }
 
-  /// Ignores a batch that is not a run, as the other mutating methods do.
-  mutating func add(_ id: UUIDv7, _ key: IdempotencyKey, isFinished: Bool) {
-    guard let (schedule, tick) = key.run else { return }
-    let index = self[schedule].lastIndex { ($0.tick, $0.id) < (tick, id) }.map { $0 + 1 } ?? 0
-    runs[schedule, default: []].insert(Run(id: id, tick: tick), at: index)
-    if !isFinished { unfinished[schedule, default: []].insert(id) }
+  func batchAdded(_ batch: AddedBatch) {
+    guard let (schedule, tick) = batch.key?.run else { return }
+    scheduleOfRun[batch.id] = schedule
+    let index = self[schedule].lastIndex { ($0.tick, $0.id) < (tick, batch.id) }.map { $0 + 1 } ?? 0
+    runs[schedule, default: []].insert(Run(id: batch.id, tick: tick), at: index)
+    if batch.endedAt == nil { unfinished[schedule, default: []].insert(batch.id) }
   }
 
-  mutating func finish(_ id: UUIDv7, _ key: ScopedKey) {
-    guard let schedule = key.schedule else { return }
+  func batchEnded(_ batch: BatchRecord) { if let schedule = scheduleOfRun[batch.id] { finish(batch.id, of: schedule) } }
+
+  private func finish(_ id: UUIDv7, of schedule: String) {
     unfinished[schedule]?.remove(id)
     if unfinished[schedule]?.isEmpty == true { unfinished[schedule] = nil }
   }
 
-  mutating func remove(_ id: UUIDv7, _ key: ScopedKey) {
-    guard let schedule = key.schedule, let index = self[schedule].firstIndex(where: { $0.id == id }) else { return }
-    finish(id, key)
+  func batchRemoved(_ removal: inout BatchRemoval) {
+    guard let schedule = scheduleOfRun.removeValue(forKey: removal.id),
+      let index = self[schedule].firstIndex(where: { $0.id == removal.id })
+    else { return }
+    finish(removal.id, of: schedule)
     runs[schedule]?.remove(at: index)
     if self[schedule].isEmpty { runs[schedule] = nil }
   }
@@ -80,5 +86,5 @@ extension IdempotencyKey {
 
 extension BatchManifest {
   /// The schedule that this batch defines, or of which it is a run.
-  var scheduleName: String? { schedule == nil ? IdempotencyKey(self)?.run?.schedule : name }
+  var scheduleName: String? { kind.isDefinition ? name : IdempotencyKey(self)?.run?.schedule }
 }

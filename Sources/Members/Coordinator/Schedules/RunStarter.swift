@@ -17,7 +17,10 @@ final class RunStarter {
   var tokens: () -> TokenList? = { nil }
 
   private let schedules: ScheduleRegistry
-  private let registry: BatchRegistry
+  private let keys: IdempotencyKeys
+  private let runs: RunIndex
+  private let batchQuota: BatchQuota
+  private let journal: Journal
   private let creator: BatchCreator
   private let dispatcher: Dispatcher
   private let secrets: SecretStore
@@ -29,11 +32,14 @@ final class RunStarter {
   private var isClosed = false
 
   init(
-    schedules: ScheduleRegistry, registry: BatchRegistry, creator: BatchCreator, dispatcher: Dispatcher,
-    secrets: SecretStore, fencing: Fencing, loop: EventLoop, log: Log
+    schedules: ScheduleRegistry, keys: IdempotencyKeys, runs: RunIndex, batchQuota: BatchQuota, journal: Journal,
+    creator: BatchCreator, dispatcher: Dispatcher, secrets: SecretStore, fencing: Fencing, loop: EventLoop, log: Log
   ) {
     self.schedules = schedules
-    self.registry = registry
+    self.keys = keys
+    self.runs = runs
+    self.batchQuota = batchQuota
+    self.journal = journal
     self.creator = creator
     self.dispatcher = dispatcher
     self.secrets = secrets
@@ -78,7 +84,7 @@ final class RunStarter {
   func decision(for schedule: ScheduleRecord, at now: Timestamp) -> Trigger.Decision {
     schedule.trigger.decide(at: now, facts(of: schedule)) { tick in
       let key = ScopedKey(runOf: schedule, at: tick)
-      return registry.use(ofKey: key) != nil || registry.lostKeys.contains(key)
+      return keys[key] != nil || keys.lost.contains(key)
     }
   }
 
@@ -98,7 +104,7 @@ final class RunStarter {
     facts.isPaused = schedule.isPaused
     facts.isAuthorized = isAuthorized(schedule)
     facts.isActive = fencing.standing == .active && !dispatcher.isDraining && !isClosed
-    facts.unfinishedRuns = registry.runs.unfinishedRuns(of: schedule.name).count
+    facts.unfinishedRuns = runs.unfinishedRuns(of: schedule.name).count
     return facts
   }
 
@@ -115,16 +121,16 @@ final class RunStarter {
       schedule.failure = failure.map { ($0, loop.now + CoordinatorLimits.runRetryDelay) }
       completion()
     }
-    let rejection = { [registry] in registry.rejection(registry.journal) }
+    let rejection = batchQuota.rejection
     if let problem = rejection() { return finish(problem) }
-    do { try registry.admitBatch(of: token(of: schedule)) } catch { return finish(error) }
+    do { try batchQuota.admitBatch(of: token(of: schedule)) } catch { return finish(error) }
     let draft = creator.makeDraft()
     let submission = schedule.definition.submission
     submission.read(at: tick, into: draft.tasks, on: loop, applying: { draft.options = $0 }, rejection: rejection) {
       [self] problem in
       // Reading may have taken several turns of the loop.
       guard problem == nil, case .start = decision(for: schedule, at: tick.time) else {
-        return registry.journal.drop(draft.id) { finish(problem) }
+        return journal.drop(draft.id) { finish(problem) }
       }
       commit(draft, of: schedule, at: tick, finish)
     }

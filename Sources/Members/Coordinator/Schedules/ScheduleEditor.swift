@@ -14,18 +14,18 @@ struct ScheduleEditor {
 
   private let schedules: ScheduleRegistry
   private let starter: RunStarter
-  private let registry: BatchRegistry
+  private let batchQuota: BatchQuota
   private let controller: BatchController
   private let secrets: SecretStore
   private let fencing: Fencing
 
   init(
-    schedules: ScheduleRegistry, starter: RunStarter, registry: BatchRegistry, controller: BatchController,
+    schedules: ScheduleRegistry, starter: RunStarter, batchQuota: BatchQuota, controller: BatchController,
     secrets: SecretStore, fencing: Fencing
   ) {
     self.schedules = schedules
     self.starter = starter
-    self.registry = registry
+    self.batchQuota = batchQuota
     self.controller = controller
     self.secrets = secrets
     self.fencing = fencing
@@ -40,7 +40,7 @@ struct ScheduleEditor {
     throws(Problem)
   {
     guard schedules.count < CoordinatorLimits.maxSchedules else { throw ScheduleProblem.tooMany }
-    try registry.admitBatch(of: caller)
+    try batchQuota.admitBatch(of: caller)
     let definition = ScheduleDefinition(
       options: request.options, submission: request.submission, isOwnedByToken: caller?.hasToken == true)
     schedules.define(name, as: definition, owner: caller?.name, secrets: request.secrets, at: starter.clock()) {

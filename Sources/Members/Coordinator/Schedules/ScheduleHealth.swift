@@ -23,15 +23,18 @@ struct ScheduleHealth {
   private let schedules: ScheduleRegistry
   private let starter: RunStarter
   private let registry: BatchRegistry
+  private let runs: RunIndex
   private let secrets: SecretStore
   private let fencing: Fencing
 
   init(
-    schedules: ScheduleRegistry, starter: RunStarter, registry: BatchRegistry, secrets: SecretStore, fencing: Fencing
+    schedules: ScheduleRegistry, starter: RunStarter, registry: BatchRegistry, runs: RunIndex, secrets: SecretStore,
+    fencing: Fencing
   ) {
     self.schedules = schedules
     self.starter = starter
     self.registry = registry
+    self.runs = runs
     self.secrets = secrets
     self.fencing = fencing
   }
@@ -98,7 +101,7 @@ struct ScheduleHealth {
     case .paused: return Self.blocked(by: "paused", "\(effect): it is paused. \(Self.resume(schedule))")
     case .inactive: return Self.blocked(by: "coordinator", "\(effect): \(inactivity)")
     case .unfinishedRun:
-      guard let run = registry.runs.unfinishedRuns(of: schedule.name).min() else { return nil }
+      guard let run = runs.unfinishedRuns(of: schedule.name).min() else { return nil }
       let count = schedule.definition.options.allowsOverlap ? "\(Trigger.maxUnfinishedRuns) runs are" : "a run is"
       var finding = Self.blocked(
         by: run.text,
@@ -117,7 +120,7 @@ struct ScheduleHealth {
 
   /// A run that is not in memory is loaded, and a later call reports it.
   private func failures(of schedule: ScheduleRecord) -> Finding? {
-    guard let run = registry.runs.latestFinishedRun(of: schedule.name, at: starter.clock()) else { return nil }
+    guard let run = runs.latestFinishedRun(of: schedule.name, at: starter.clock()) else { return nil }
     if schedule.latestOutcome?.run != run.id {
       registry.find(run.id) { schedule.latestOutcome = $0?.outcome.map { (run.id, $0.progress.counts) } }
     }

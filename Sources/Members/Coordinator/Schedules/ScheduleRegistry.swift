@@ -41,7 +41,7 @@ final class ScheduleRegistry {
   /// while it reads time zones.
   func restore() {
     for batch in registry.definitions.values where batch.isOpen {
-      guard let name = batch.name, let bytes = batch.manifest.schedule,
+      guard let name = batch.name, case .definition(let bytes) = batch.manifest.kind,
         let definition = ScheduleDefinition(bytes, zone: { ZoneFiles.zone(named: $0) })
       else {
         log.error("schedule_unreadable", ["batch": batch.id.text, "effect": "it is left as it is and starts no run"])
@@ -69,7 +69,7 @@ final class ScheduleRegistry {
     manifest.isOpen = true
     manifest.owner = owner
     manifest.secretNames = secrets.names
-    manifest.schedule = definition.bytes
+    manifest.kind = .definition(definition.bytes)
     let applyDoubt = fencing.watchCommit()
     creator.commit(draft, as: manifest, secrets: secrets) { [self] created in
       switch created {

@@ -48,8 +48,8 @@ struct BackupContents {
     if needsMore == false { scanner = nil }
     switch first {
     case .pool(let json)? where PoolManifest(json)?.holdsDeadLetters == true: totals.pools -= 1
-    case .accepted(_, let json)? where (try? JSONValue.parse(json)).flatMap(BatchManifest.init)?.schedule != nil:
-      totals.batches -= 1
+    case .accepted(_, let json)?:
+      if case .definition? = (try? JSONValue.parse(json)).flatMap(BatchManifest.init)?.kind { totals.batches -= 1 }
     default: break
     }
   }

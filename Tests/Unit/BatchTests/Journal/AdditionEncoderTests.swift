@@ -10,7 +10,7 @@ import Testing
   func bytes(hasKey: Bool) {
     let digest = BatchManifest.Digest(first: .max, second: 2, count: 3)
     var manifest = BatchManifest(id: batch, name: "a \"}\"", createdAt: JournalBench.time)
-    manifest.queue = QueueMembership(queue: batch, name: "q", holdsResults: true, optionsDigest: "d")
+    manifest.kind = .segment(QueueMembership(queue: batch, name: "q", holdsResults: true, optionsDigest: "d"))
     // A restored manifest has the members of the last addition.
     manifest.addedAt = JournalBench.time
     manifest.addition = BatchManifest.Addition(key: "earlier", digest: digest)

@@ -34,7 +34,8 @@ import Testing
     try await TestCoordinator.run { coordinator in
       let service = coordinator.service
       var frame = DashboardFrame(
-        dispatcher: service.dispatcher, registry: service.registry, keeper: service.keeper, fencing: service.fencing)
+        dispatcher: service.dispatcher, registry: service.registry, retention: service.retention,
+        queues: service.queues, journal: service.journal, keeper: service.keeper, fencing: service.fencing)
       frame.update(Self.cluster(round: 0), problems: DashboardFrame.Problems(), at: service.loop.now)
       let first = frame.fullState
       #expect(first.count < 100_000)

@@ -187,7 +187,7 @@ private final class RouteExerciser: @unchecked Sendable {
     peer.send(
       "POST /batches HTTP/1.1\r\nHost: c\r\nIdempotency-Key: held\r\nContent-Type: application/x-ndjson\r\n"
         + "Content-Length: 9\r\n\r\n{")
-    try await coordinator.until { coordinator.service.registry.use(ofKey: ScopedKey("held", owner: nil)) != nil }
+    try await coordinator.until { coordinator.service.keys[ScopedKey("held", owner: nil)] != nil }
     try await ask("POST", "/batches", "{}", key: "held", is: 409)
     peer.close()
   }
@@ -221,8 +221,8 @@ private final class RouteExerciser: @unchecked Sendable {
     try await sendInvalidBodies("\(queue)/tasks", key: "k")
     let busy = ScopedKey("busy", owner: nil)
     let lost = ScopedKey("lost", owner: nil).within(queue: "q")
-    coordinator.service.registry.queues?["q"]?.idempotencyKeys.reserve(busy)
-    coordinator.service.registry.lostKeys.insert(lost, record: try #require(UUIDv7(unknownID)), lostAt: .max)
+    coordinator.service.queues["q"]?.idempotencyKeys.reserve(busy)
+    coordinator.service.keys.lost.insert(lost, record: try #require(UUIDv7(unknownID)), lostAt: .max)
     for (key, status) in [("busy", 409), ("lost", 410)] {
       try await ask("POST", "\(queue)/tasks", tasks, key: key, is: status)
     }

@@ -180,7 +180,7 @@ import Testing
       try await coordinator.finishRuns(at: "00:01:00")
       try await coordinator.expect(204, "DELETE", "/batches/\(coordinator.runs()[0])?purge=true")
       let lost = ScopedKey("s\n2100-01-01T00:02:00.000Z", owner: nil)
-      coordinator.service.registry.lostKeys.insert(
+      coordinator.service.keys.lost.insert(
         lost, record: UUIDv7(at: Timestamp(milliseconds: 1), random: 0, 0), lostAt: 0)
       for time in ["00:01:30", "00:02:00", "00:03:00"] { try await coordinator.finishRuns(at: time) }
       #expect(try await coordinator.ticks() == ["00:03"] && node.arguments.count == 2)

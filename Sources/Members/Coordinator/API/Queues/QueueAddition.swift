@@ -15,7 +15,7 @@ import Net
 struct QueueAddition: AdditionTarget {
   let queue: QueueRecord
   let dispatcher: Dispatcher
-  let registry: BatchRegistry
+  let keys: IdempotencyKeys
   let loop: EventLoop
 
   func start(_ exchange: HTTPExchange, _ admission: TaskAddition.Admission) throws(Problem) {
@@ -40,7 +40,7 @@ struct QueueAddition: AdditionTarget {
           exchange.respond(json: QueueDocument(queue, dispatcher).bytes(receipt: earlier.receipt, in: segment))
         }
       // The key looks unused, but reject it if a database failover lost its request, whose tasks may have run.
-      case nil: try registry.lostKeys.check(key.within(queue: queue.name))
+      case nil: try keys.lost.check(key.within(queue: queue.name))
       }
     }
     // Rotate before anything can reject the request, because only a closed segment can finish and free its space.

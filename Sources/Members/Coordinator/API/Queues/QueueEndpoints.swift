@@ -20,6 +20,9 @@ final class QueueEndpoints {
 
   private let queues: QueueRegistry
   private let registry: BatchRegistry
+  private let keys: IdempotencyKeys
+  private let batchQuota: BatchQuota
+  private let uptime: CumulativeUptime
   private let journal: Journal
   private let dispatcher: Dispatcher
   private let keeper: ResultKeeper
@@ -30,12 +33,15 @@ final class QueueEndpoints {
   private let log: Log
 
   init(
-    queues: QueueRegistry, registry: BatchRegistry, journal: Journal, dispatcher: Dispatcher, keeper: ResultKeeper,
-    fencing: Fencing,
+    queues: QueueRegistry, registry: BatchRegistry, keys: IdempotencyKeys, batchQuota: BatchQuota,
+    uptime: CumulativeUptime, journal: Journal, dispatcher: Dispatcher, keeper: ResultKeeper, fencing: Fencing,
     changer: BatchChanger, admission: TaskAddition.Admission, log: Log
   ) {
     self.queues = queues
     self.registry = registry
+    self.keys = keys
+    self.batchQuota = batchQuota
+    self.uptime = uptime
     self.journal = journal
     self.dispatcher = dispatcher
     self.keeper = keeper
@@ -121,7 +127,7 @@ final class QueueEndpoints {
     withBody(exchange) { [self] body throws(Problem) in
       let options = try QueueOptions(of: name, exchange, body: body)
       guard queues[name] == nil else { return try confirm(name, options, isNew: false, exchange) }
-      try registry.admitBatch(of: exchange.caller)
+      try batchQuota.admitBatch(of: exchange.caller)
       queues.create(name, holds: options.holdsResults, options: options.digest, options.configuration) {
         [self] isNew, failure in
         if let failure { return exchange.respond(failure) }
@@ -184,7 +190,7 @@ final class QueueEndpoints {
 
   /// Wraps the queue as the destination of the tasks that one request adds.
   private func addition(to queue: QueueRecord, _ exchange: HTTPExchange) -> QueueAddition {
-    QueueAddition(queue: queue, dispatcher: dispatcher, registry: registry, loop: exchange.loop)
+    QueueAddition(queue: queue, dispatcher: dispatcher, keys: keys, loop: exchange.loop)
   }
 
   /// Cancels the queue's tasks that have not started, but keeps the queue.
@@ -225,8 +231,8 @@ final class QueueEndpoints {
       case .failure(let problem): exchange.respond(problem)
       case .success(let cursor):
         QueuePage(
-          of: queue, after: cursor, wait: .seconds(seconds), exchange, registry: registry, keeper: keeper,
-          fencing: fencing
+          of: queue, after: cursor, wait: .seconds(seconds), exchange, registry: registry, uptime: uptime,
+          keeper: keeper, fencing: fencing
         ).read()
       }
     }
@@ -261,7 +267,7 @@ final class QueueEndpoints {
     guard let id = route.batch else { return }
     switch (route, method) {
     case (.tasks, "POST"), (.code, _):
-      if let queue = registry[id]?.manifest.queue { throw QueueProblem.segmentInUse(of: queue.name) }
+      if case .segment(let queue)? = registry[id]?.manifest.kind { throw QueueProblem.segmentInUse(of: queue.name) }
     case (.close, _), (.batch, "DELETE"):
       if let queue = queues.locate(id)?.queue, queue.isInUse(id) { throw QueueProblem.segmentInUse(of: queue.name) }
     default: break

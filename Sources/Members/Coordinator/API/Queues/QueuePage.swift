@@ -17,6 +17,7 @@ final class QueuePage: QueueConsumer {
 
   private let queue: QueueRecord
   private let registry: BatchRegistry
+  private let uptime: CumulativeUptime
   /// Caches the newest results, so that most reads need not access the journal.
   private let keeper: ResultKeeper
   /// Reports whether another coordinator has taken over, in which case this one's data is stale.
@@ -36,11 +37,12 @@ final class QueuePage: QueueConsumer {
 
   init(
     of queue: QueueRecord, after cursor: QueueCursor, wait: Duration, _ exchange: HTTPExchange, registry: BatchRegistry,
-    keeper: ResultKeeper, fencing: Fencing
+    uptime: CumulativeUptime, keeper: ResultKeeper, fencing: Fencing
   ) {
     self.queue = queue
     self.exchange = exchange
     self.registry = registry
+    self.uptime = uptime
     self.keeper = keeper
     self.fencing = fencing
     start = cursor
@@ -123,7 +125,7 @@ final class QueuePage: QueueConsumer {
     // If no line was returned, all remaining records in the range are corrupt, so skip them.
     let last = lines.stored.last?.seq ?? next.through
     // Record the read for retention. `uptime` is a clock that advances only while a coordinator runs.
-    segment.reads.latest = registry.uptime.now
+    segment.reads.latest = uptime.now
     if segment.outcome != nil, last == segment.resultCount { segment.reads.reachedEnd = true }
     keeper.didRead(segment, through: last)
     append(lines.shown, of: segment.id)

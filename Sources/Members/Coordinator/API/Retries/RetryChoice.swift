@@ -124,22 +124,3 @@ struct RetryChoice: Sendable {
       + (alreadyRetried == nil ? "" : " and has not been retried yet")
   }
 }
-
-extension BatchRegistry {
-  /// Calls `body` with the request's retry filter for a batch, or responds with an error. If the batch is a segment,
-  /// this may first have to read which of its tasks the queue has already retried.
-  func withRetryChoice(
-    of batch: BatchRecord, _ exchange: HTTPExchange, _ body: @escaping (RetryChoice) throws(Problem) -> Void
-  ) throws(Problem) {
-    let query = RequestQuery(exchange)
-    let choice = try RetryChoice(query, retries.retriedFailures(of: batch.manifest))
-    guard choice.skipsRetried, let queue = queues?.queue(withDeadLettersOf: batch.id) else { return try body(choice) }
-    queue.deadLetters.findRemoved(in: batch.id) { [self] removedIndexes in
-      do throws(Problem) {
-        var alreadyRetried = retries.retriedFailures(of: batch.manifest)
-        alreadyRetried.byQueue = try removedIndexes.get()
-        try body(RetryChoice(query, alreadyRetried))
-      } catch { exchange.respond(error) }
-    }
-  }
-}

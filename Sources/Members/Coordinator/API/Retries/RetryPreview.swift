@@ -23,18 +23,14 @@ final class RetryPreview: @unchecked Sendable {
   private var selectedCount = 0
   private var mayHaveExecutedCount = 0
 
-  static func start(of batch: BatchRecord, _ registry: BatchRegistry, _ exchange: HTTPExchange) throws(Problem) {
-    try registry.withRetryChoice(of: batch, exchange) { RetryPreview(of: batch, $0, exchange).read() }
-  }
-
-  private init(of batch: BatchRecord, _ choice: RetryChoice, _ exchange: HTTPExchange) {
+  init(of batch: BatchRecord, _ choice: RetryChoice, _ exchange: HTTPExchange) {
     self.choice = choice
     self.batch = batch
     self.exchange = exchange
     lastSeq = batch.resultCount
   }
 
-  private func read() {
+  func read() {
     guard exchange.isOpen else { return }
     guard undecidedIndexes.isEmpty else { return readTasks() }
     guard seq < lastSeq else { return respond() }

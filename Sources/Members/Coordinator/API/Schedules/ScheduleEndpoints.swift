@@ -21,15 +21,15 @@ final class ScheduleEndpoints {
   private let log: Log
 
   init(
-    schedules: ScheduleRegistry, editor: ScheduleEditor, starter: RunStarter, health: ScheduleHealth,
-    registry: BatchRegistry, log: Log
+    schedules: ScheduleRegistry, editor: ScheduleEditor, starter: RunStarter,
+    renderer: ScheduleRenderer, journal: Journal, log: Log
   ) {
     self.schedules = schedules
     self.editor = editor
     self.starter = starter
     self.log = log
-    journal = registry.journal
-    renderer = ScheduleRenderer(editor: editor, starter: starter, health: health, registry: registry)
+    self.journal = journal
+    self.renderer = renderer
   }
 
   func list(_ exchange: HTTPExchange) {

@@ -14,6 +14,7 @@ struct ScheduleRenderer {
   let starter: RunStarter
   let health: ScheduleHealth
   let registry: BatchRegistry
+  let runs: RunIndex
 
   func write(_ schedule: ScheduleRecord, into object: inout JSONWriter) {
     object.member("name", schedule.name)
@@ -29,7 +30,7 @@ struct ScheduleRenderer {
     object.member("blocked_by", findings.first?.blockedBy.map(JSONValue.string) ?? .null)
     object.member("problems", findings.map { Redactor().text($0.message(about: schedule)) })
     object.array("runs") { array in
-      for run in registry.runs.newestFirst(of: schedule.name, at: starter.clock()).prefix(Self.maxListedRuns) {
+      for run in runs.newestFirst(of: schedule.name, at: starter.clock()).prefix(Self.maxListedRuns) {
         array.object {
           $0.member("tick", run.tick.rfc3339)
           $0.member("batch", run.id.text)

@@ -120,7 +120,7 @@ extension JournalOpening {
     let isCallbackSettled = batch.manifest.callbackURL == nil || batch.callback?.isPending == false
     // A batch stays in memory while its webhook (callback) is pending or it has corruption to report. The definition of
     // a schedule is loaded to be deleted.
-    guard isCallbackSettled, batch.outcome.corruptionReport == nil, batch.manifest.schedule == nil else {
+    guard isCallbackSettled, batch.outcome.corruptionReport == nil, !batch.manifest.kind.isDefinition else {
       return Batch(id: id, state: .ended(batch), bytes: [:])
     }
     // Any other batch is evicted: it stays on disk, and only summaries are loaded. `segment` summarizes the batch for
@@ -173,8 +173,8 @@ extension JournalOpening.Contents {
   var batchCount: Int {
     batches.count {
       switch $0.state {
-      case .running(let recovery): recovery.manifest?.schedule == nil
-      case .ended(let batch): batch.manifest.schedule == nil
+      case .running(let recovery): recovery.manifest?.kind.isDefinition != true
+      case .ended(let batch): !batch.manifest.kind.isDefinition
       case .evicted, .deleted, .lost: true
       }
     }

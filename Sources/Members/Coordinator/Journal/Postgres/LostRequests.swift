@@ -73,7 +73,9 @@ struct LostRequests: Sendable {
       guard let addition = manifest.addition else { return }
       // The key of an addition (a request that adds tasks) is scoped to the batch's queue if it has one, and otherwise
       // to the batch.
-      let key = manifest.queue.map { addition.scopedKey.within(queue: $0.name) } ?? addition.scopedKey.within(batch: id)
+      let key =
+        manifest.kind.membership.map { addition.scopedKey.within(queue: $0.name) }
+        ?? addition.scopedKey.within(batch: id)
       found.append(Request(owner: id, key: key, digest: addition.digest))
     }
     return found

@@ -23,9 +23,15 @@ final class DeadLetterCopier: @unchecked Sendable {
     var awaitsSweep = true
   }
 
+  /// Set by the registry of queues, which owns this object.
+  weak var queues: QueueRegistry?
   private let store: DeadLetterStore
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
+  private let retries: RetryRegistry
+  private let journal: Journal
+  private let keep: Retention
+  private let uptime: CumulativeUptime
   private let fencing: Fencing
   private let loop: EventLoop
   private let log: Log
@@ -42,12 +48,16 @@ final class DeadLetterCopier: @unchecked Sendable {
   private var isClosed = false
 
   init(
-    _ store: DeadLetterStore, dispatcher: Dispatcher, registry: BatchRegistry, fencing: Fencing, loop: EventLoop,
-    log: Log
+    _ store: DeadLetterStore, dispatcher: Dispatcher, registry: BatchRegistry, retries: RetryRegistry, journal: Journal,
+    keep: Retention, uptime: CumulativeUptime, fencing: Fencing, loop: EventLoop, log: Log
   ) {
     self.store = store
     self.dispatcher = dispatcher
     self.registry = registry
+    self.retries = retries
+    self.journal = journal
+    self.keep = keep
+    self.uptime = uptime
     self.fencing = fencing
     self.loop = loop
     self.log = log
@@ -60,10 +70,15 @@ final class DeadLetterCopier: @unchecked Sendable {
     return store[segment.id]?.index.uncopied(of: failures, among: segment.resultCount) ?? failures
   }
 
-  func uncopied(in id: UUIDv7) -> Int { registry.queues?.locate(id).map { uncopied(in: $0.segment) } ?? 0 }
+  func uncopied(in id: UUIDv7) -> Int { queues?.locate(id).map { uncopied(in: $0.segment) } ?? 0 }
 
   /// Whether some of the segment's dead letters were retried by a batch, but are still marked as pending.
   func hasUnsettledRetries(_ segment: UUIDv7) -> Bool { batchRetries[segment] != nil }
+
+  /// Whether a batch that retries tasks of the segment is still being submitted.
+  func isBeingRetried(_ segment: UUIDv7, by owner: String?) -> Bool {
+    retries.retries(of: segment, for: owner).contains { !registry.contains($0.id) }
+  }
 
   /// Whether the queue may release the segment for deletion: its log is up to date, or `recordFailure` has given up on
   /// copying its failed tasks.
@@ -78,7 +93,7 @@ final class DeadLetterCopier: @unchecked Sendable {
   /// Looks up the batches that have retried the segment's tasks, and schedules an update to settle those dead letters.
   func trackRetries(of segment: UUIDv7, owner: String?) {
     guard store[segment]?.index.pending ?? 0 > 0 || uncopied(in: segment) > 0 else { return }
-    for (id, record) in registry.retries.retries(of: segment, for: owner) where registry.contains(id) {
+    for (id, record) in retries.retries(of: segment, for: owner) where registry.contains(id) {
       batchRetries[segment, default: [:]][id] = record
       schedule(segment)
     }
@@ -163,10 +178,10 @@ final class DeadLetterCopier: @unchecked Sendable {
     guard !isClosed else { return then(QueueProblem.draining) }
     guard uncopied(in: id) > 0 else { return then(nil) }
     registry.find(id) { [self] segment in
-      guard let segment, let queue = segment.manifest.queue?.queue else { return then(.unreadable) }
+      guard let segment, let queue = segment.manifest.kind.membership?.queue else { return then(.unreadable) }
       let log = store.open(DeadLetterLogName(queue: queue, segment: id))
       log.pin()
-      SegmentCopy(of: segment, to: log, registry, on: loop) { problem in
+      SegmentCopy(of: segment, to: log, registry, journal, uptime, on: loop) { problem in
         log.unpin()
         then(problem)
       }.run()
@@ -192,10 +207,10 @@ final class DeadLetterCopier: @unchecked Sendable {
 
   /// Ends an update: records its outcome, resumes the waiting requests, and lets the queue release segments.
   private func finish(_ segment: UUIDv7, _ problem: Problem?) {
-    let queue = registry.queues?.locate(segment)?.queue
+    let queue = queues?.locate(segment)?.queue
     // Remember a failure only while it matters: the segment is still in a queue, or has dead letters to settle.
     if let problem, queue != nil || hasUnsettledRetries(segment) {
-      let isReleasable = queue?.chain.releasable(at: registry.uptime.now).contains { $0.id == segment } == true
+      let isReleasable = queue?.chain.releasable(at: uptime.now).contains { $0.id == segment } == true
       recordFailure(of: segment, problem, isReleasable: isReleasable, holdsResults: queue?.chain.holdsResults == true)
     } else {
       failedUpdates[segment] = nil
@@ -221,12 +236,12 @@ final class DeadLetterCopier: @unchecked Sendable {
     if failedUpdates[segment] == nil {
       log.warning("dead_letters_not_copied", ["batch": segment.text, "cause": problem.title])
     }
-    let now = registry.uptime.now
+    let now = uptime.now
     let since = failedUpdates[segment]?.delaysReleaseSince ?? now
-    let isOverdue = now - since >= registry.retentionPolicy.interval.inNanoseconds / 1_000_000
+    let isOverdue = now - since >= keep.interval.inNanoseconds / 1_000_000
     let freesSpace = isReleasable && holdsResults && problem.code == JournalFailure.full.code
     failedUpdates[segment] = FailedUpdate(
       delaysReleaseSince: isReleasable ? since : nil,
-      allowsRelease: freesSpace || isOverdue && [nil, .full].contains(registry.journal.engine.failure))
+      allowsRelease: freesSpace || isOverdue && [nil, .full].contains(journal.engine.failure))
   }
 }

@@ -11,6 +11,10 @@ import Loop
 /// Guarded by: the loop's thread.
 final class DeadLetterStore {
   private let registry: BatchRegistry
+  private let journal: Journal
+  private let keep: Retention
+  private let uptime: CumulativeUptime
+  private let log: Log
   private let loop: EventLoop
   /// The dead letter logs, by segment ID.
   private var logs: [UUIDv7: DeadLetterLog] = [:]
@@ -32,11 +36,17 @@ final class DeadLetterStore {
   /// Called when dead letters are lost, with the log's name (its queue and segment), the number lost, and the cause.
   var onDropped: (DeadLetterLogName, _ count: Int, _ cause: String) -> Void = { _, _, _ in }
 
-  init(_ registry: BatchRegistry, on loop: EventLoop) {
+  init(
+    _ registry: BatchRegistry, _ journal: Journal, _ keep: Retention, _ uptime: CumulativeUptime, log: Log,
+    on loop: EventLoop
+  ) {
     self.registry = registry
+    self.journal = journal
+    self.keep = keep
+    self.uptime = uptime
+    self.log = log
     self.loop = loop
-    retention = DeadLetterRetention(
-      keepBytes: registry.retentionPolicy.bytes, age: registry.retentionPolicy.age.inNanoseconds / 1_000_000)
+    retention = DeadLetterRetention(keepBytes: keep.bytes, age: keep.age.inNanoseconds / 1_000_000)
   }
 
   subscript(segment: UUIDv7) -> DeadLetterLog? { logs[segment] }
@@ -48,10 +58,10 @@ final class DeadLetterStore {
   func open(_ name: DeadLetterLogName) -> DeadLetterLog {
     if let log = logs[name.segment] { return log }
     let id = UUIDv7(at: name.segment.time, using: &random)
-    let journal = registry.journal.createPool(
+    let pool = journal.createPool(
       PoolManifest(id: id, name: name.text, createdAt: WallClock.now, use: .once))
     let hasUnreadableLog = unreadableTimes.contains(id.time.milliseconds)
-    let log = DeadLetterLog(name, DeadLetterIndex(), isCorrupt: hasUnreadableLog, journal, registry.journal.writer)
+    let log = DeadLetterLog(name, DeadLetterIndex(), isCorrupt: hasUnreadableLog, pool, journal.writer)
     insert(log)
     return log
   }
@@ -64,7 +74,7 @@ final class DeadLetterStore {
   ) -> DeadLetterWalk<Value> {
     // A retry adds each piece (group of items read together) to the queue at once, so a piece must be much smaller than
     // a segment.
-    let pieceBytes = min(CoordinatorLimits.deadLetterPieceBytes, registry.retentionPolicy.bytes / 64)
+    let pieceBytes = min(CoordinatorLimits.deadLetterPieceBytes, keep.bytes / 64)
     return DeadLetterWalk(log, state, in: self, pieceBytes: pieceBytes, on: loop, select: select)
   }
 
@@ -91,16 +101,14 @@ final class DeadLetterStore {
       let repaired = logs[name.segment]
       if let repaired { garbage.append(repaired) }
       if !recovery.corruptionReports.isEmpty {
-        registry.log.error(
+        log.error(
           "pool_damaged", ["pool": manifest.name, "what": recovery.corruptionReports.joined(separator: "; ")])
       }
       let isCorrupt =
         repaired != nil || !recovery.corruptionReports.isEmpty
         || unreadableTimes.contains(manifest.id.time.milliseconds)
-      let journal = registry.journal.restorePool(manifest.id, recovery)
-      insert(
-        DeadLetterLog(name, DeadLetterIndex(recovery, of: name), isCorrupt: isCorrupt, journal, registry.journal.writer)
-      )
+      let pool = journal.restorePool(manifest.id, recovery)
+      insert(DeadLetterLog(name, DeadLetterIndex(recovery, of: name), isCorrupt: isCorrupt, pool, journal.writer))
     }
   }
 
@@ -113,7 +121,7 @@ final class DeadLetterStore {
     for (segment, log) in logs where !registry.contains(segment) && !unreadable.contains(segment) {
       if !queues.contains(log.name.queue) {
         // The queue may still exist, with its segments among the unreadable batches.
-        guard registry.unreadablePaths.isEmpty else { continue }
+        guard journal.unreadablePaths.isEmpty else { continue }
         orphans.insert(segment)
       }
       deletedSegments.insert(segment)
@@ -123,14 +131,14 @@ final class DeadLetterStore {
   }
 
   private var unreadableIDs: [UUIDv7] {
-    registry.unreadablePaths.compactMap { $0.split(separator: "/").last.flatMap { UUIDv7($0) } }
+    journal.unreadablePaths.compactMap { $0.split(separator: "/").last.flatMap { UUIDv7($0) } }
   }
 
   // MARK: Deletion
 
   /// Call this when the journal has finished deleting the batch.
   func batchErased(_ id: UUIDv7) {
-    guard let log = logs[id], !registry.journal.engine.hasFailedToDrop(id) else { return }
+    guard let log = logs[id], !journal.engine.hasFailedToDrop(id) else { return }
     deletedSegments.insert(id)
     review(log)
     sweep()
@@ -186,7 +194,7 @@ final class DeadLetterStore {
     for _ in 0..<CoordinatorLimits.maxDeletionsPerTurn {
       if let log = garbage.popFirst() {
         log.remove()
-      } else if let (name, cause) = retention.nextDrop(at: registry.uptime.now) {
+      } else if let (name, cause) = retention.nextDrop(at: uptime.now) {
         drop(name, cause)
       } else {
         return

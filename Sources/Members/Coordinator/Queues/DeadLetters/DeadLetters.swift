@@ -30,7 +30,6 @@ final class DeadLetters {
   private let queue: UUIDv7
   /// The queue's idempotency keys, which are loaded from the journal after a restart.
   private let keys: QueueKeys
-  private let registry: BatchRegistry
   private let loop: EventLoop
   /// The number of retry steps (adding tasks, or settling their items) that are not durable yet.
   private var unsettledRetries = 0
@@ -40,14 +39,12 @@ final class DeadLetters {
 
   init(
     of queue: UUIDv7, _ keys: QueueKeys, _ store: DeadLetterStore, _ copier: DeadLetterCopier,
-    _ registry: BatchRegistry,
     on loop: EventLoop
   ) {
     self.queue = queue
     self.keys = keys
     self.store = store
     self.copier = copier
-    self.registry = registry
     self.loop = loop
     keys.onRetry = { [weak self] in self?.settle($0) }
   }
@@ -97,13 +94,10 @@ final class DeadLetters {
   /// Takes exclusive access for a retry or a discard of these segments' dead letters. The caller must call `unlock`
   /// afterwards. Throws if another retry or discard is in progress.
   func lock(_ segments: [UUIDv7], owner: String?) throws(Problem) {
-    // A user can also retry dead letters by submitting a separate batch. If such a batch is not in the registry yet, it
-    // is still being submitted, and counts as a retry in progress.
-    let uncommittedRetries = segments.lazy.flatMap { [registry] in registry.retries.retries(of: $0, for: owner) }.filter
-    {
-      [registry] in !registry.contains($0.id)
+    // A user can also retry dead letters by submitting a separate batch.
+    guard !isLocked, !segments.contains(where: { copier.isBeingRetried($0, by: owner) }) else {
+      throw QueueProblem.retryInProgress
     }
-    guard !isLocked, uncommittedRetries.isEmpty else { throw QueueProblem.retryInProgress }
     isLocked = true
     store.suspendRetention(queue)
   }

@@ -10,6 +10,8 @@ final class SegmentCopy: @unchecked Sendable {
   private let segment: BatchRecord
   private let log: DeadLetterLog
   private let registry: BatchRegistry
+  private let journal: Journal
+  private let uptime: CumulativeUptime
   private let loop: EventLoop
   private let done: (Problem?) -> Void
   /// The sequence number of the last result to examine.
@@ -20,13 +22,15 @@ final class SegmentCopy: @unchecked Sendable {
   private var failures: ArraySlice<ResultLine> = []
 
   init(
-    of segment: BatchRecord, to log: DeadLetterLog, _ registry: BatchRegistry, on loop: EventLoop,
-    done: @escaping (Problem?) -> Void
+    of segment: BatchRecord, to log: DeadLetterLog, _ registry: BatchRegistry, _ journal: Journal,
+    _ uptime: CumulativeUptime, on loop: EventLoop, done: @escaping (Problem?) -> Void
   ) {
     self.segment = segment
     self.log = log
     self.done = done
     self.registry = registry
+    self.journal = journal
+    self.uptime = uptime
     self.loop = loop
     lastSeq = segment.resultCount
     lastReadSeq = log.index.lastExaminedSeq
@@ -67,8 +71,8 @@ final class SegmentCopy: @unchecked Sendable {
   private func append(_ items: [ArraySlice<UInt8>], through seq: Int) {
     // If the segment was deleted in the meantime, its tasks would wrongly appear to be corrupt.
     guard registry.contains(segment.id) else { return done(.unreadable) }
-    if let failure = registry.journal.engine.failure { return done(.noSpace(failure)) }
-    log.append(items, through: seq, at: registry.uptime.now) { [self] problem in
+    if let failure = journal.engine.failure { return done(.noSpace(failure)) }
+    log.append(items, through: seq, at: uptime.now) { [self] problem in
       if let problem { done(problem) } else { loop.execute { self.run() } }
     }
   }

@@ -1,0 +1,31 @@
+import Batch
+import Net
+
+/// Decides whether the coordinator has room for a new batch, or for more tasks. Deletes ended batches to make room.
+///
+/// Guarded by: the loop's thread.
+struct BatchQuota {
+  private let registry: BatchRegistry
+  private let retention: BatchRetention
+  private let journal: Journal
+
+  init(registry: BatchRegistry, retention: BatchRetention, journal: Journal) {
+    self.registry = registry
+    self.retention = retention
+    self.journal = journal
+  }
+
+  /// The reason that the coordinator cannot accept more tasks, or nil if it can.
+  func rejection() -> Problem? {
+    if let failure = journal.engine.failure { return .noSpace(failure) }
+    return retention.freeSpace() ? nil : .full
+  }
+
+  /// Throws if storage is full, or if a caller below the `operate` role already has too many running batches.
+  func admitBatch(of caller: Caller?) throws(Problem) {
+    guard retention.freeSpace() else { throw .full }
+    guard let caller, caller.role < .operate else { return }
+    let runningCount = registry.running.count { $0.manifest.owner == caller.name }
+    guard runningCount < CoordinatorLimits.maxBatchesPerToken else { throw .tooManyBatches(caller) }
+  }
+}

@@ -1,0 +1,132 @@
+import Batch
+import Clockwork
+import Loop
+
+/// Applies the retention policy (`--keep`), which deletes ended batches by age and total size. `RetentionQueue` decides
+/// which. All `Int64` times are milliseconds of `uptime`.
+///
+/// Guarded by: the loop's thread.
+final class BatchRetention: BatchObserver {
+  let policy: Retention
+  /// Deletes one pool whose items are all used up, to free space. Returns false if there is none.
+  var dropUsedUpPool: () -> Bool = { false }
+  /// Whether `dropUsedUpPool` would delete a pool.
+  var hasUsedUpPool: () -> Bool = { false }
+  private let registry: BatchRegistry
+  private let keys: IdempotencyKeys
+  private let journal: Journal
+  private let uptime: CumulativeUptime
+  private let log: Log
+  private var queue: RetentionQueue
+  /// The number of batches that were removed since `queue` was last compacted.
+  private var staleCount = 0
+  /// The segments that their queues still need, which must not be deleted even after they have ended.
+  private var pinned: Set<UUIDv7> = []
+
+  init(
+    _ policy: Retention, registry: BatchRegistry, keys: IdempotencyKeys, journal: Journal, uptime: CumulativeUptime,
+    log: Log
+  ) {
+    self.policy = policy
+    self.registry = registry
+    self.keys = keys
+    self.journal = journal
+    self.uptime = uptime
+    self.log = log
+    queue = RetentionQueue(limit: policy.bytes, headroom: policy.capacity - policy.bytes)
+  }
+
+  var usage: StorageUsage { StorageUsage(of: journal, limit: policy.bytes) }
+
+  // MARK: Batches
+
+  func batchAdded(_ batch: AddedBatch) {
+    if batch.segment != nil { pinned.insert(batch.id) }
+    guard let endedAt = batch.endedAt else { return queue.recordSubmission(at: uptime.now) }
+    uptime.advance(past: endedAt)
+    // The choice of a batch to delete considers whether it ended after the latest submission of any batch. Submission
+    // times do not survive a restart, so assume one 1 ms before each restored batch's end. As a result, only the batch
+    // that ended last counts as having ended after the latest submission.
+    queue.recordSubmission(at: min(endedAt, uptime.now) - 1)
+    recordEnd(of: batch.id)
+  }
+
+  func batchEnded(_ batch: BatchRecord) { recordEnd(of: batch.id) }
+
+  func batchRemoved(_ removal: inout BatchRemoval) {
+    pinned.remove(removal.id)
+    staleCount += 1
+    guard staleCount > max(registry.count, CoordinatorLimits.minStaleIDsToCompact) else { return }
+    queue.compact(keeping: registry.contains)
+    staleCount = 0
+  }
+
+  /// Treats a segment like any other batch from now on.
+  func unpin(_ id: UUIDv7) { if pinned.remove(id) != nil { recordEnd(of: id) } }
+
+  private func recordEnd(of id: UUIDv7) {
+    if !pinned.contains(id), let time = registry.endTime(of: id) { queue.recordEnd(of: id, at: time) }
+  }
+
+  /// A batch's stored size, its readers, and whether its webhook is still pending. Nil if it has been deleted.
+  private func usage(of id: UUIDv7) -> RetentionQueue.Usage? {
+    guard registry.contains(id) else { return nil }
+    let bytes = registry.storedBytes(of: id)
+    guard let batch = registry[id] else { return RetentionQueue.Usage(bytes: bytes) }
+    return RetentionQueue.Usage(bytes: bytes, reads: batch.reads, awaitsCallback: batch.callback?.isPending == true)
+  }
+
+  // MARK: Size
+
+  /// Deletes used-up pools and ended batches as needed, and returns whether another batch or result fits.
+  func freeSpace() -> Bool {
+    var dropped = 0
+    defer { logDropped(dropped, "the size limit of --keep was reached") }
+    while journal.byteCount > policy.bytes, dropped < CoordinatorLimits.maxDeletionsPerTurn {
+      guard !dropUsedUpPool() else { continue }
+      switch decide(bytes: journal.byteCount) {
+      case .fits: return true
+      case .full: return false
+      case .delete(let id): registry.remove(id)
+      }
+      dropped += 1
+    }
+    return true
+  }
+
+  /// Whether even a small batch would be refused. The margin allows for the new batch itself, which counts toward the
+  /// limit while it is still being read.
+  func refusesBatches() -> Bool { isFull(adding: 2 * CoordinatorLimits.batchOverheadBytes) }
+
+  /// Whether the size limit is exceeded, and nothing can be deleted now.
+  func isFull(adding bytes: Int = 0) -> Bool {
+    decide(bytes: journal.byteCount + bytes) == .full && !hasUsedUpPool()
+  }
+
+  /// Decides what to do at this journal size. Dead letters (the failed tasks of queues) count toward the limit when
+  /// deleting ended batches, but never cause the journal to be reported as full.
+  private func decide(bytes: Int) -> RetentionQueue.Decision {
+    let decision = queue.decide(bytes: bytes, at: uptime.now, usage(of:))
+    guard decision == .full else { return decision }
+    return queue.decide(bytes: bytes - journal.deadLetters.total.stored, at: uptime.now, usage(of:))
+  }
+
+  // MARK: Age
+
+  /// Deletes a bounded number of expired batches and idempotency keys.
+  ///
+  /// - Returns: whether more may have expired, in which case the caller should call again soon.
+  @discardableResult func deleteExpired() -> Bool {
+    let limit = CoordinatorLimits.maxDeletionsPerTurn
+    let now = uptime.now
+    let oldestEnd = now - policy.age.inNanoseconds / 1_000_000
+    let expired = queue.takeExpired(before: oldestEnd, count: limit, at: now, usage(of:))
+    for id in expired { registry.remove(id) }
+    logDropped(expired.count, "they are older than --keep allows")
+    return expired.count + keys.deleteExpired(upTo: limit - expired.count, oldestEnd: oldestEnd) == limit
+  }
+
+  private func logDropped(_ count: Int, _ reason: String) {
+    if count > 0 { log.info("batches_dropped", ["batches": "\(count)", "why": reason]) }
+  }
+}
