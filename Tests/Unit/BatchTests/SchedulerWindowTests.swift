@@ -130,6 +130,21 @@ private struct Bench {
     #expect(isHeld ? driver.sent() >= 1_900 : driver.sent() < 500, "\(driver.sent())")
   }
 
+  @Test("small batches that overtake a node's backlog do not widen its window")
+  func overtaken() throws {
+    var driver = Driver(acknowledges: false)
+    driver.recounts = false
+    driver.httpNode("a")
+    let large = driver.batch(of: 40_000)
+    let sent = driver.sent()
+    for _ in 0..<5 {
+      let small = driver.batch(of: 1)
+      driver.pass(.milliseconds(1))
+      driver.complete(try #require(driver.open.first { $0.batch == small }))
+    }
+    #expect(driver.sent(of: large) == sent)
+  }
+
   @Test("a node gets only the tasks that it can start soon, but never runs out of work")
   func shrinks() {
     // 20,000 tasks a second.

@@ -213,7 +213,7 @@ struct Ledger: Sendable {
     }
     let node = shards[shard].node
     nodes[node].shardOpened(tasks: entries.count, at: now)
-    shards[shard].fill(entries, unacknowledgedTasks: nodes[node].window.unacknowledged)
+    shards[shard].fill(entries, window: nodes[node].window.mark)
     return Shard(id: shard, node: nodes[node].name, batch: batches[shards[shard].batch].id, entries: entries)
   }
 

@@ -23,8 +23,8 @@ struct ShardState: Sendable {
   private(set) var remaining = 0
   /// The number of remaining entries that are not known to have started.
   private(set) var unstarted = 0
-  /// The node's number of unacknowledged tasks right after this shard was sent; nil once the shard is acknowledged.
-  private(set) var unacknowledgedAtSend: Int?
+  /// The state of the node's send window right after this shard was sent; nil once the shard is acknowledged.
+  private(set) var windowAtSend: SendWindow.Mark?
   /// The indexes of tasks that the node was asked to return. A task stays in this set until the node returns it or
   /// reports it as started.
   private var recalled: Set<Int> = []
@@ -39,7 +39,7 @@ struct ShardState: Sendable {
     sentAt = now
   }
 
-  var isAcknowledged: Bool { unacknowledgedAtSend == nil }
+  var isAcknowledged: Bool { windowAtSend == nil }
   /// The instant that the times in the node's results are relative to.
   var timeOrigin: Instant { originallySentAt ?? sentAt }
 
@@ -57,10 +57,10 @@ struct ShardState: Sendable {
     }
   }
 
-  mutating func fill(_ entries: [Shard.Entry], unacknowledgedTasks: Int) {
+  mutating func fill(_ entries: [Shard.Entry], window: SendWindow.Mark) {
     self.entries = entries
     remaining = entries.count
-    self.unacknowledgedAtSend = unacknowledgedTasks
+    windowAtSend = window
   }
 
   mutating func adopt(sentAt: Instant) {
@@ -79,7 +79,7 @@ struct ShardState: Sendable {
 
   mutating func strand() { isStranded = true }
 
-  mutating func acknowledge() { unacknowledgedAtSend = nil }
+  mutating func acknowledge() { windowAtSend = nil }
 
   /// Updates the counts after tasks have entered the shard, changed their stage or left the shard.
   mutating func apply(_ transition: Transition) {

@@ -7,11 +7,11 @@ enum StartReport {
   /// Marks all outstanding tasks of the shard that are not in `held` as started.
   static func apply(_ held: [HeldTask], to shard: ShardID, _ ledger: inout Ledger) {
     let node = ledger.shards[shard].node
-    if let backlog = ledger.shards[shard].unacknowledgedAtSend {
+    if let mark = ledger.shards[shard].windowAtSend {
       // The time until the acknowledgment is used to size the node's send window (its limit on unacknowledged tasks).
       // That time is meaningless if an earlier coordinator sent the shard.
       let isSample = ledger.shards[shard].originallySentAt == nil
-      let sample = isSample ? (ledger.now - ledger.shards[shard].sentAt, backlog) : nil
+      let sample = isSample ? (ledger.now - ledger.shards[shard].sentAt, mark) : nil
       ledger.nodes[node].shardAcknowledged(tasks: ledger.shards[shard].remaining, sample: sample)
       ledger.shards[shard].acknowledge()
       ledger.agenda.touch(node)

@@ -171,18 +171,18 @@ struct NodeState: Sendable {
 
   /// Frees the part of the send window that a shard used, and adapts the window's size.
   ///
-  /// - Parameter sample: how long the acknowledgment took, and how many tasks were unacknowledged when the shard was
-  ///   sent. Nil if the acknowledgment says nothing about the node's speed.
-  mutating func shardAcknowledged(tasks: Int, sample: (delay: Duration, backlog: Int)?) {
-    window.add(-tasks)
-    if let sample { window.adapt(toDelay: sample.delay, backlog: sample.backlog, capacity: report.capacity) }
+  /// - Parameter sample: how long the acknowledgment took, and the window's state when the shard was sent. Nil if
+  ///   the acknowledgment says nothing about the node's speed.
+  mutating func shardAcknowledged(tasks: Int, sample: (delay: Duration, mark: SendWindow.Mark)?) {
+    window.remove(tasks)
+    if let sample { window.adapt(toDelay: sample.delay, since: sample.mark, capacity: report.capacity) }
   }
 
   mutating func shardClosed() { openShards -= 1 }
 
   mutating func taskLeft(wasAcknowledged: Bool) {
     outstanding -= 1
-    if !wasAcknowledged { window.add(-1) }
+    if !wasAcknowledged { window.remove(1) }
   }
 
   /// Updates the throughput estimate after `number` attempts have ended, and resets the backoff delay.
