@@ -33,7 +33,7 @@ import Testing
   func limits() {
     var driver = Driver()
     driver.node("a", capacity: 4)
-    // Non-repeatable tasks are sent only for free slots.
+    // At a low start rate, no non-repeatable task is sent ahead of a free slot.
     let id = driver.batch(of: 20, key: "shop", repeatable: false)
     #expect(driver.sent() == 4)
     driver.pass(.seconds(1))

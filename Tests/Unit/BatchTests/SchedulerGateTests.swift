@@ -142,6 +142,19 @@ import Testing
     #expect(driver.ended[large]?.counts.ok == 30_000)
   }
 
+  @Test("two batches with different rates for one key together are sent at most two seconds ahead of the higher rate")
+  func twoRates() {
+    var driver = Driver()
+    driver.node("a")
+    let ids = [10.0, 9].map { driver.batch(of: 200, key: "shop", limit: TaskLimit(ratePerSecond: $0)) }
+    while driver.now < .zero + .seconds(10) {
+      driver.drain()
+      driver.wake()
+    }
+    let done = ids.map { driver.ends[$0]?.count ?? 0 }
+    #expect((100...121).contains(done[0] + done[1]) && done.allSatisfy { $0 > 30 }, "\(done)")
+  }
+
   @Test("a low concurrency limit is not starved by a higher limit on the same key")
   func twoConcurrencies() {
     var driver = Driver()

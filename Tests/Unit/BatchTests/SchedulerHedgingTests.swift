@@ -232,7 +232,7 @@ import Testing
   func limits() throws {
     var free = try Tail(key: "shop", limit: TaskLimit(concurrency: 2))
     _ = try free.copy()
-    // A non-repeatable task is sent only for a free slot.
+    // At a low start rate, no non-repeatable task is sent ahead of a free slot.
     free.driver.pass(.seconds(60))
     let other = free.driver.batch(of: 1, key: "shop", limit: TaskLimit(concurrency: 2), repeatable: false)
     #expect(free.driver.scheduler.task(0, of: other)?.waitingFor == .limit)

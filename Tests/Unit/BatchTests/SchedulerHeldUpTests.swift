@@ -31,7 +31,7 @@ import Testing
     let id = driver.batch { table in
       for index in 0..<30 {
         let key = TaskKey("k\(index % 3)".utf8)
-        // Non-repeatable tasks are sent only for free slots.
+        // At a low start rate, no non-repeatable task is sent ahead of a free slot.
         table.append(type: "echo", key: key, limit: TaskLimit(concurrency: 1 + index % 3 * 4), repeatable: false)
       }
     }

@@ -50,6 +50,13 @@ struct BatchSimulationTests {
     #expect(try failures("0.9/s").isEmpty && failures("1.1/s") == ["throughput"])
   }
 
+  @Test("a task that is rejected after fewer than six lost nodes fails the throughput checker")
+  func rejectedEarly() throws {
+    let text = "fleet 5 50\npoison 5%\nthroughput 0.01/s\nat 1s work 60 1s\nuntil 100s"
+    let report = BatchSimulation.run(seed: 1, nodes: 5, scenario: try BatchScenario(name: "poisoned", text: text))
+    #expect(Set(report.failures.map(\.checker)) == ["throughput"] && report.text.contains("after 3 lost nodes"))
+  }
+
   private func expectSuccess(_ name: String, _ runs: [(seed: Int, nodes: Int)]) throws {
     for (seed, nodes) in runs {
       let scenario = try #require(BatchScenario.named(name, seed: UInt64(seed)))

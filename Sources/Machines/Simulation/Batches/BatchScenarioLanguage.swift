@@ -18,7 +18,8 @@ extension BatchScenario {
       coordinators 2           coordinators, each with its own disk (default 1); they get the batches
                                round-robin
       fleet 10 50              10 equal nodes with 50 slots each, whatever --nodes says
-      throughput 20/s          the least results per second of `work`; none of its tasks may fail
+      throughput 20/s          the least results per second of `work`; none of its tasks may fail,
+                               unless it was on six killed nodes
       repeats none             no task may start twice, not even a repeatable one
       drift 2%                 maximum clock drift of the coordinator
       at 2s submit 60          submits a batch of up to 60 tasks; `cancel 0` cancels the first batch

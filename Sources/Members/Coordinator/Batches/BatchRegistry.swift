@@ -191,6 +191,7 @@ final class BatchRegistry {
 
   /// Deletes a batch. Calls `then` once the deletion is durable.
   func remove(_ id: UUIDv7, _ then: @escaping () -> Void = {}) {
+    assert(definitions[id] == nil, "a definition is deleted only by closing it")
     guard contains(id) else { return then() }
     let endedAt = endTime(of: id)
     var removal = BatchRemoval(id: id, record: batches.removeValue(forKey: id), endedAt: endedAt)

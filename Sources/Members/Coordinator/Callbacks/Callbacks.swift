@@ -10,7 +10,7 @@ import Net
 /// Delivery is at-least-once. The outcome is recorded in the journal, and a coordinator that stops before then calls
 /// again after its restart. Receivers can detect duplicates by the batch ID.
 ///
-/// Guarded by: the loop's thread, which `watch` asserts.
+/// Guarded by: the loop's thread, which `batchAdded` asserts.
 final class Callbacks: BatchObserver, BatchFollower, @unchecked Sendable {
   /// The pending callback of one ended batch.
   private final class Callback {

@@ -50,8 +50,7 @@ struct JobCredentials {
     text = values.map { "\($0) \($1)" }.sorted().joined(separator: "\n")
   }
 
-  /// Returns `overrides` with the argument `save.job` added, if the job has an ID and credentials. Nodes of older
-  /// releases reject that argument.
+  /// Returns `overrides` with the argument `save.job` added, if the job has an ID and credentials.
   func addingJobArgument(_ overrides: JSONValue?) -> JSONValue? {
     guard let arguments = overrides?["args"], let save = arguments["save"], let jobID, !names.isEmpty || hasSecrets
     else { return overrides }

@@ -93,14 +93,12 @@ struct LaneProfile: Sendable {
 /// Counts of a batch's queued tasks, by the state of their lanes.
 struct LaneTally: Equatable, Sendable {
   private(set) var ready = 0
-  private(set) var unroutable = 0
   private(set) var parked = ReasonCounts()
 
   mutating func add(_ tasks: Int, in state: Lane.State) {
     switch state {
-    case .idle: break
+    case .idle, .unroutable: break
     case .pending, .ready: ready += tasks
-    case .unroutable: unroutable += tasks
     case .parked(let reason): parked[reason] += tasks
     }
   }

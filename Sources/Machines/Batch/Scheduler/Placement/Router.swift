@@ -27,8 +27,7 @@ struct Router: Sendable {
   /// Whether the backlog's timer has fired, so that `run` must route the next slice.
   private var isSliceDue = false
   private var homes = HomeCache()
-  /// Each batch's lanes that no node can run. They are routed again when a node becomes available or the batch's limits
-  /// change.
+  /// Each batch's lanes that no node can run. They are routed again when a node becomes available.
   private var unroutable: [BatchID: [LaneID]] = [:]
 
   /// Updates the queues after a change to the nodes or to a batch. The ledger is the scheduler's shared state, and its
