@@ -28,7 +28,7 @@ struct BatchSimulationTests {
     "seeds that once failed a checker pass",
     arguments: [
       // A shard of a crashed node outlives the last batch.
-      ("chaos", 896, 3), ("side-by-side", 63, 4), ("side-by-side", 243, 4),
+      ("chaos", 20_939, 3), ("side-by-side", 1063, 4), ("side-by-side", 243, 4),
       // A power failure corrupts the journal record that marks a POST as never delivered.
       ("power", 421, 3), ("power", 181, 3),
       // A harmless task is on six killed nodes, and is rejected.
