@@ -1,7 +1,7 @@
 import Batch
 import Net
 
-/// Decides whether the coordinator has room for a new batch, or for more tasks. Deletes ended batches to make room.
+/// Decides whether a new batch, or more tasks, fit into the coordinator. Deletes ended batches to free space.
 ///
 /// Guarded by: the loop's thread.
 struct BatchQuota {
