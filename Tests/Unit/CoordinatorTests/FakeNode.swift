@@ -190,6 +190,14 @@ final class FakeShard {
 
   func begin() { write(#"{"load":{"capacity":100,"running":1,"queued":0}}"#) }
 
+  /// Reports that the gate holds all tasks but the one with this index.
+  func holdAtLimit(except running: Int) {
+    let held = tasks.compactMap { $0["index"]?.int }.filter { $0 != running }
+    var writer = JSONWriter()
+    ShardLine.write(held: held.map { HeldTask(index: $0, reason: .limit) }, into: &writer)
+    write(String(decoding: writer.bytes.prefix { $0 != 0x0a }, as: UTF8.self))
+  }
+
   func complete(_ task: JSONValue) {
     guard let index = task["index"]?.int else { return }
     ended.insert(index)

@@ -55,7 +55,7 @@ import Testing
   @Test("a key at its limit is reported after ten seconds, and a lack of results after a minute")
   func lasting() async throws {
     try await TestCoordinator.run { coordinator in
-      try coordinator.node("n1") { $0.begin() }
+      try coordinator.node("n1") { $0.holdAtLimit(except: 0) }
       let task = #"{"task":"echo","key":"shop.example","limit":{"concurrency":1}}"#
       let path = try await coordinator.submit("[\(task),\(task),\(task)]")
       _ = try await coordinator.wait(for: path) { $0["running"]?.int == 1 }
