@@ -16,12 +16,14 @@ final class ResultDelivery: @unchecked Sendable {
   /// Forms a reference cycle with `batch.delivery`, which `endDelivery` breaks.
   private let batch: BatchRecord
   private let pools: PoolRegistry
+  private let writer: JournalWriter
   let pool: PoolRecord
 
-  init(of batch: BatchRecord, to pool: PoolRecord, _ pools: PoolRegistry) {
+  init(of batch: BatchRecord, to pool: PoolRecord, _ pools: PoolRegistry, writer: JournalWriter) {
     self.batch = batch
     self.pool = pool
     self.pools = pools
+    self.writer = writer
   }
 
   /// Delivers the results with sequence numbers in `seq + 1...last`, or as many as fit in one read.
@@ -67,7 +69,7 @@ final class ResultDelivery: @unchecked Sendable {
   }
 
   /// Reports to the journal's state machine that the results up to sequence number `last` are delivered.
-  private func delivered(through last: Int) { pools.journal.writer.feed(.delivered(batch.id, through: last)) }
+  private func delivered(through last: Int) { writer.feed(.delivered(batch.id, through: last)) }
 
   /// Runs `step` after a delay, unless this delivery has ended by then.
   private func retryLater(_ step: @escaping () -> Void) {
@@ -165,7 +167,7 @@ extension PoolRegistry {
         ["batch": batch.id.text, "pool": target.name, "effect": "its results are stored only in the batch"])
       return
     }
-    let delivery = ResultDelivery(of: batch, to: pool, self)
+    let delivery = ResultDelivery(of: batch, to: pool, self, writer: journal.writer)
     deliveries[batch.id] = delivery
     batch.delivery = delivery
   }
