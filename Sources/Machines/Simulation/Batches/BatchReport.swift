@@ -1,3 +1,5 @@
+import Clockwork
+
 /// Statistics of one run of the batch simulation.
 package struct BatchRunStatistics: Sendable, Equatable {
   package var batches = 0

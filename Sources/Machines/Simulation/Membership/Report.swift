@@ -1,3 +1,4 @@
+import Clockwork
 import Swim
 
 /// The result of one run of the membership (SWIM gossip) simulation.

@@ -92,7 +92,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
       firstCall.arguments["function"]?.string.map { String($0.prefix(500).filter { $0 != "\0" }) } ?? "",
     ]
     var worker = WorkerSpecification(
-      name: ShippedCode.taskType, command: "exec " + commandWords.map(Self.quoted).joined(separator: " "))
+      name: ShippedCode.taskType, command: "exec " + commandWords.map(Shell.quoted).joined(separator: " "))
     worker.processes = settings.processes
     worker.tasksPerProcess = settings.tasksPerProcess(program.engine)
     worker.resourceLimits = settings.resourceLimits
@@ -102,11 +102,6 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     pool.start()
     summarize()
     return pool
-  }
-
-  /// Quotes an argument for the shell.
-  private static func quoted(_ word: String) -> String {
-    "'" + word.unicodeScalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined() + "'"
   }
 
   /// Runs once a second. Closes the pools that have been idle for too long, retries waiting calls, and evicts unused
