@@ -59,6 +59,10 @@ def finished(jobs, rows):
     return ids
 
 
+def names(members, jobs):
+    return [cursor["name"] for cursor in json.loads(members.command("queue", jobs.name, "--json"))["cursors"]]
+
+
 def test_each_result_has_the_id_and_outcome_of_its_job(jobs, cursor):
     ok, failed, cancelled = jobs.put("echo", 1), jobs.put("fail", code="timeout"), jobs.put("absent")
     assert jobs.job(cancelled).cancel()
@@ -77,12 +81,12 @@ def test_a_break_at_the_last_result_repeats_its_page(jobs, cursor, acknowledged)
     for count, _ in enumerate(jobs.results(cursor), 1):
         if count == 3:
             break
-    assert (cursor.exists(), acknowledged) == (False, [])
+    assert (cursor.exists(), acknowledged) == (False, [""])
     assert {result.id for result in jobs.results(cursor)} == ids
     assert acknowledged[-1] == cursor.read_text().strip()
     acknowledged.clear()
     assert list(jobs.results(cursor)) == []
-    assert acknowledged == [cursor.read_text().strip()]
+    assert acknowledged == [cursor.read_text().strip()] * 2
 
 
 def test_a_crash_repeats_only_the_last_page(jobs, cursor):
@@ -105,7 +109,7 @@ def test_following_waits_for_less_than_the_silence_limit(jobs, cursor, acknowled
     monkeypatch.setattr("ignareo.connection.SILENCE_S", 1)
     with ThreadPoolExecutor() as threads:
         # Only an empty page that arrives in time is acknowledged.
-        later = threads.submit(lambda: until(lambda: acknowledged) and jobs.put("echo"))
+        later = threads.submit(lambda: until(lambda: acknowledged[1:]) and jobs.put("echo"))
         assert next(jobs.results(cursor, follow=True)).id == later.result()
 
 
@@ -125,6 +129,7 @@ def test_the_command_shares_the_file_and_its_lock(members, jobs, cursor):
     with subprocess.Popen([PROGRAM, *words, "--follow"], env=variables, stdout=subprocess.PIPE) as command:
         try:
             assert json.loads(command.stdout.readline())["value"] == "third"
+            assert names(members, jobs) == [str(cursor)]
             with pytest.raises(ClusterError, match="another consumer"):
                 next(jobs.results(cursor))
         finally:
@@ -151,7 +156,7 @@ def test_a_file_with_other_content_is_left_alone(jobs, cursor, text):
     assert cursor.read_text() == text
 
 
-def test_a_consumer_frees_a_full_queue_and_a_late_one_is_given_a_cursor(jobs, cursor, tmp_path):
+def test_a_consumer_frees_a_full_queue_and_a_forgotten_one_is_given_a_cursor(members, jobs, cursor, tmp_path):
     late = tmp_path / "late"
     assert list(jobs.results(late)) == []
     ids = []
@@ -159,6 +164,9 @@ def test_a_consumer_frees_a_full_queue_and_a_late_one_is_given_a_cursor(jobs, cu
         for _ in range(200):
             ids += finished(jobs, [LARGE] * 5)
     assert sorted(result.id for result in jobs.results(cursor)) == sorted(ids)
+    with pytest.raises(QueueFull, match=f"forget {late}"):
+        jobs.put("echo")
+    members.command("queue", jobs.name, "forget", str(late))
 
     def first_job_is_deleted():
         finished(jobs, [LARGE] * 5)
@@ -175,6 +183,14 @@ def test_a_consumer_frees_a_full_queue_and_a_late_one_is_given_a_cursor(jobs, cu
     assert path == str(late)
     late.write_text(resume)
     assert list(jobs.results(late))
+
+
+def test_a_queue_without_hold_keeps_results_from_the_start_of_the_first_loop(members, cursor):
+    jobs = Queue(next(NAMES), members.address, secure=members.credentials)
+    jobs.create()
+    finished(jobs, [1])
+    assert next(jobs.results(cursor)).value == 1
+    assert (cursor.exists(), names(members, jobs)) == (False, [str(cursor)])
 
 
 def test_a_reader_that_may_not_acknowledge_is_warned_once(members, jobs, cursor, caplog):

@@ -148,8 +148,9 @@ enum CoordinatorLimits {
   static let retentionInterval: Duration = .seconds(60)
   /// The interval between retention steps while more remains to be deleted.
   static let retentionStep: Duration = .milliseconds(200)
-  /// The storage that is counted for each batch, in addition to its tasks and results.
-  static let batchOverheadBytes = 4 << 10
+  /// The storage that is counted for each batch, in addition to its logs: a disk block for its directory, and one for
+  /// the end of each log.
+  static let batchOverheadBytes = 16 << 10
   /// How often the coordinator checks for free space while the journal is too full for results.
   static let freeSpaceCheckInterval: Duration = .milliseconds(200)
   /// How long a shutdown waits for responses and results that are being written.

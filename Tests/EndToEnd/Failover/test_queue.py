@@ -23,8 +23,8 @@ MEMORY_GROWTH = 32_000_000
 
 
 class Clients:
-    def __init__(self, coordinators, url, requests=REQUESTS):
-        self.coordinators, self.url, self.requests = coordinators, url, requests
+    def __init__(self, coordinators, url, requests=REQUESTS, name="default"):
+        self.coordinators, self.url, self.requests, self.name = coordinators, url, requests, name
         self.read, self.cursor = [], ""
 
     def call(self, path, body=None, key=None):
@@ -51,7 +51,7 @@ class Clients:
             page = self.call(f"/results?wait=1&after={self.cursor}")
             self.read += [(result["id"], result["status"]) for result in page["results"]]
             self.cursor = page["cursor"]
-            self.call("/ack", {"cursor": self.cursor})
+            self.call("/ack", {"cursor": self.cursor, "name": self.name})
             deadline = time.monotonic() + TIMEOUT_S if page["results"] else deadline
             assert time.monotonic() < deadline, "no more results"
 
@@ -123,6 +123,37 @@ def test_a_held_queue_runs_and_delivers_each_task_once_in_bounded_space(group, s
     assert collections.Counter(posts) == dict.fromkeys(names, 1)
     assert max(disk) < KEEP
     assert memory[-1] - memory[9] < MEMORY_GROWTH
+
+
+def test_two_cursors_hold_their_results_through_a_takeover(group):
+    first, second = coordinators = [group.coordinator(each, "--keep", "1MB") for each in "ab"]
+    group.node()
+    assert first.call("/queues/q", {}, method="PUT").status == 201
+    fast, slow = (Clients(coordinators, "", name=name) for name in ("fast", "slow"))
+    for consumer in fast, slow:
+        consumer.call("/ack", {"cursor": "", "name": consumer.name})
+    ids = []
+
+    def add(coordinator):
+        task = {"id": str(len(ids)), "task": "echo", "args": BODY * 5}
+        if (response := coordinator.call("/queues/q/tasks", [task])).status == 202:
+            ids.append(task["id"])
+            fast.consume(len(ids))
+        return response
+
+    for _ in range(3):
+        assert add(first).status == 202
+    slow.consume(3)
+    for _ in range(3):
+        assert add(first).status == 202
+    first.stop()
+    second.wait_until_active()
+    while (response := add(second)).status == 202:
+        assert len(ids) < 30
+    assert (response.status, "forget slow" in response.json["detail"], len(ids) > 8) == (503, True, True)
+    slow.consume(len(ids))
+    assert fast.read == slow.read == [(id, "ok") for id in ids]
+    assert add(second).status == 202
 
 
 def failed(job):

@@ -15,7 +15,7 @@ from harness import Site, ignareo, until
 from test_full_store import post, status, stored
 from test_problems import wait_for
 from test_queues import ECHO, FLAGS, KEEP, LARGE, LATE, Queue, restore
-from test_retention import JOURNALS
+from test_retention import JOURNALS, finished, submit
 from test_teams import SecuredCluster
 
 
@@ -206,7 +206,7 @@ def test_a_batch_settles_its_tasks_even_if_it_displaces_their_segment(cluster):
     run(queue, LARGE)
     run(queue, ECHO)
     queue.settle()
-    until(lambda: stored(main)["finished"] > 200_000)
+    until(lambda: stored(main)["finished"] > 100_000)
     # Running batches leave space for the segment, but not for its tasks a second time.
     ballast = {**LATE, "args": "x" * (KEEP - sum(stored(main).values()) - 30_000)}
     assert post(main, "/batches", {"tasks": [ballast]})[0] == 202
@@ -251,33 +251,44 @@ def test_a_full_queue_says_how_many_are_left(cluster):
     assert shop.accepted == dict.fromkeys(range(20), 1)
 
 
-def test_the_queue_with_the_most_loses_its_oldest_and_a_drop_deletes_the_rest(cluster):
-    main, shop = cluster(coordinator_flags=FLAGS), Shop()
-    quiet, flooded = Queue(main, "quiet", hold=True), Queue(main, "flooded", hold=True)
-    rotate_away(quiet, run(quiet, *shop.orders([0])))
-    for first in (10, 20, 30):
-        rotate_away(flooded, run(flooded, *shop.orders(range(first, first + 5), padding=10_000)))
-        if first == 20:
-            [warning] = wait_for(main, "dead_letters")
-            assert warning["message"].startswith("queue flooded will soon drop dead letters")
-    until(lambda: dead_letters(flooded) == 10)
-    assert (dead_letters(quiet), status(main, flooded.path)["dead_letters_dropped"]) == (1, 5)
-    assert 'ignareo_queue_dead_letters_dropped_total{queue="flooded"} 5' in main.call("/metrics")[1]
-    assert "dead_letters_dropped" in pathlib.Path("log").read_text()
-    until(lambda: [problem.get("dropped") for problem in wait_for(main, "dead_letters")] == [5])
+def test_dead_letters_refuse_their_producers_until_a_retry_has_emptied_the_queue(cluster):
+    main, shop = cluster(coordinator_flags=("--keep", "4MB")), Shop()
+    quiet, flooded = Queue(main, "quiet", hold=True), Queue(main, "flooded")
+    run(quiet, *shop.orders([-1]))
+    count = 0
+    while (response := post(main, f"{flooded.path}/tasks", shop.orders([count], padding=20_000)))[0] == 202:
+        count += 1
+        catch_up(flooded)
+        assert count < 200
+    assert (response[0], "retry or discard" in response[1]["detail"], count > 100) == (503, True, True)
+    main.restart_coordinator()
+    assert (dead_letters(flooded), "dead_letters_dropped" in pathlib.Path("log").read_text()) == (count, False)
+    # They refuse nobody else.
+    finished(main, submit(main, ECHO))
+    run(quiet, ECHO)
+
     shop.is_down = False
-    command(main, "queue", "flooded", "retry")
-    flooded.read(10)
-    assert sorted(shop.accepted) == [*range(20, 25), *range(30, 35)]
-    until(lambda: len(logs()) == 1)
-    command(main, "queue", "quiet", "drop")
+    with concurrent.futures.ThreadPoolExecutor(1) as operator:
+        retry = operator.submit(command, main, "queue", "flooded", "retry", "--json")
+        until(lambda: (flooded.page(), flooded.acknowledge(), retry.done())[-1])
+    assert json.loads(retry.result().stdout) == {"retried": count}
+    catch_up(flooded)
+    assert (shop.accepted, dead_letters(flooded), dead_letters(quiet)) == (dict.fromkeys(range(count), 1), 0, 1)
+    flooded.add(*shop.orders(range(20), padding=20_000))
+    for name in ("quiet", "flooded"):
+        command(main, "queue", name, "drop")
     until(lambda: not logs())
 
 
-def test_dead_letters_expire_with_the_age_of_keep(cluster):
-    queue = Queue(cluster(coordinator_flags=("--keep", "1s,1MB")), hold=True)
+def test_dead_letters_expire_with_the_age_of_keep_after_a_warning(cluster):
+    main = cluster(coordinator_flags=("--keep", "8s,1MB"))
+    queue = Queue(main, hold=True)
     rotate_away(queue, run(queue, *Shop().orders([0])))
-    until(lambda: status(queue.main, queue.path).get("dead_letters_dropped") == 1 and not logs())
+    assert wait_for(main, "dead_letters")[0]["message"].startswith("queue q will soon drop 1 dead letter")
+    until(lambda: status(main, queue.path).get("dead_letters_dropped") == 1 and not logs())
+    assert 'ignareo_queue_dead_letters_dropped_total{queue="q"} 1' in main.call("/metrics")[1]
+    assert "dead_letters_dropped" in pathlib.Path("log").read_text()
+    until(lambda: [problem.get("dropped") for problem in wait_for(main, "dead_letters")] == [1])
 
 
 def test_a_start_deletes_orphans_only_if_every_batch_is_readable(cluster):
@@ -306,7 +317,7 @@ def test_a_start_deletes_orphans_only_if_every_batch_is_readable(cluster):
 def test_an_unreadable_segment_blocks_nothing(cluster):
     main, shop = cluster(coordinator_flags=("--keep", "2s,1MB")), Shop()
     queue = Queue(main, hold=True)
-    broken, intact, _ = (queue.add(*shop.orders([order], padding=65_000)) for order in range(3))
+    broken, intact, _ = (queue.add(*shop.orders([order], padding=50_000)) for order in range(3))
     queue.add(ECHO)
     queue.read(4)
     queue.settle()
@@ -355,8 +366,10 @@ def test_a_log_stays_if_its_segment_could_not_be_deleted(cluster):
     shutil.rmtree(obstacle.parent)
     main.coordinator.terminate()
     main.coordinator.wait()
+    assert segment in os.listdir("data/batches")
     main.restart_coordinator()
-    assert (segment in queue.segments(), dead_letters(queue)) == (True, 0)
+    until(lambda: segment not in os.listdir("data/batches"))
+    assert dead_letters(queue) == 0
 
 
 def test_a_backup_has_them_and_its_retry_warns(cluster):

@@ -88,7 +88,7 @@ def test_a_reminders_key_outlives_any_number_of_other_segments_and_a_restart(clu
 
 def test_a_pinned_queue_frees_its_open_segment_and_then_names_the_fix(cluster):
     queue = Queue(cluster(coordinator_flags=FLAGS), hold=True)
-    queue.add({**LATE, "args": "x" * (KEEP // 4 - 30_000)})
+    queue.add({**LATE, "args": "x" * (KEEP // 4 - 54_000)})
     for _ in range(10):
         add_through_backpressure(queue, {**ECHO, "args": "x" * 10_000})
     add_through_backpressure(queue, {**LATE, **LARGE})

@@ -304,7 +304,7 @@ def test_a_page_does_not_wait_if_its_acknowledgement_frees_the_producers(cluster
     queue.add(ECHO)
 
 
-def test_without_hold_retention_deletes_segments_and_a_late_cursor_is_told(cluster):
+def test_without_hold_retention_deletes_acknowledged_segments_and_a_late_cursor_is_told(cluster):
     main = cluster(coordinator_flags=FLAGS)
     queue = Queue(main)
     queue.add(LARGE)

@@ -38,6 +38,16 @@ def test_batches_are_deleted_in_the_order_of_their_ends(cluster, journal, end):
 
 
 @JOURNALS
+def test_an_unread_batch_outlives_later_ones_that_were_read(cluster, journal):
+    main = cluster(coordinator_flags=("--keep", "1MB", *journal))
+    unread, read = finished(main, submit(main, ECHO)), []
+    for _ in range(15):
+        read.append(submit(main, ECHO))
+        assert len(results(main.call(read[-1] + "/results?follow=true")[1])) >= 1
+    assert [main.call(batch)[0] for batch in (unread, read[0], read[-1])] == [200, 404, 200]
+
+
+@JOURNALS
 def test_a_batch_larger_than_the_limit_can_be_read_while_others_run(cluster, journal):
     body = "x" * 1_500_000
     site, main = Site(lambda _: (200, body)), cluster(coordinator_flags=("--keep", "1MB", *journal))

@@ -12,7 +12,7 @@ func fuzzQueueCursors(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   guard var cursor = QueueCursor(text) else { return 0 }
   require(cursor.text == text, "a cursor has two spellings")
   func id(_ number: Int) -> UUIDv7 { UUIDv7(at: Timestamp(milliseconds: 1), random: 0, UInt64(number) << 2) }
-  var chain = QueueChain(id: id(1), holdsResults: true, limits: QueueChain.Limits(keepBytes: 1 << 20), generation: 1)
+  var chain = QueueChain(id: id(1), holdsResults: true, limits: QueueChain.Limits(storageBytes: 1 << 20), generation: 1)
   for number in [2, 3, 5, 6] {
     chain.insert(id(number), number: number, at: 0)
     chain.publish(number, results: 3)
@@ -25,7 +25,7 @@ func fuzzQueueCursors(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     require(reads <= 4 && (0..<3).contains(read.after) && read.through == 3, "a read is outside the results")
     chain.advance(&cursor, in: read, through: read.through, line: [])
   }
-  try? chain.acknowledge(cursor)
+  try? chain.acknowledge(cursor, as: "fuzz", at: 0)
   require(Set(chain.release(upTo: 9, at: 1 << 40)).isSubset(of: [id(2), id(5)]), "an unfinished segment is released")
   return 0
 }

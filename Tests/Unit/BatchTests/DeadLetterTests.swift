@@ -72,41 +72,37 @@ import Testing
     }
   }
 
-  @Test("when dead letters exceed an eighth of --keep, the queue with the most bytes loses its oldest logs")
-  func byteLimit() {
-    var retention = DeadLetterRetention(keepBytes: 8_000, age: 1_000)
-    retention.insert(Self.name(1, 10), bytes: 200, copiedAt: 0)
-    for segment in [22, 21, 23, 24] { retention.insert(Self.name(2, segment), bytes: 200, copiedAt: Int64(segment)) }
-    #expect(retention.nextDrop(at: 100) == nil)
-    #expect(retention.usage?.share == 1 && retention.usage?.queue == Self.id(2))
-    retention.insert(Self.name(2, 25), bytes: 201, copiedAt: 25)
-    retention.exemptQueues = [Self.id(2)]
-    #expect(retention.nextDrop(at: 100) == nil)
-    retention.exemptQueues = []
-    #expect(Self.drops(&retention, at: 100) == [Self.name(2, 21), Self.name(2, 22)])
+  @Test("dead letters are counted by queue, however many logs they fill, and never dropped for space")
+  func counts() {
+    var retention = DeadLetterRetention(age: 20_000)
+    for segment in 1...10_001 { retention.update(Self.name(1, segment), Self.log(at: Int64(segment))) }
+    retention.update(Self.name(2, 20_000), Self.log(at: 0))
+    #expect(retention.nextExpired(at: 20_000) == nil)
+    retention.update(Self.name(1, 7), Self.log(pending: 1, at: 7))
+    retention.update(Self.name(1, 8), nil)
+    #expect(retention.pending(in: Self.id(1)) == 9_999 * 3 + 1 && retention.pending(in: Self.id(2)) == 3)
+    #expect(retention.bytes(of: Self.id(1)) == 10_000 << 30 && retention.bytes == 10_001 << 30)
   }
 
-  @Test("at most 10,000 logs outlive their segments, and none outlives the age limit")
-  func countAndAge() {
-    var retention = DeadLetterRetention(keepBytes: 1 << 40, age: 20_000)
-    for segment in 1...10_001 { retention.insert(Self.name(1, segment), bytes: 1, copiedAt: Int64(segment)) }
-    #expect(Self.drops(&retention, at: 10_001) == [Self.name(1, 1)])
-    #expect(retention.nextDrop(at: 20_002) == nil && retention.nextDrop(at: 20_003)?.cause == .age)
-    #expect(Self.drops(&retention, at: 20_004) == [Self.name(1, 2), Self.name(1, 3)])
+  @Test("a log expires at the age limit unless it is still needed, and is announced in the last fifth of that")
+  func age() {
+    var retention = DeadLetterRetention(age: 1_000)
+    retention.update(Self.name(1, 3), Self.log(at: 30))
+    retention.update(Self.name(1, 1), Self.log(at: 10, mayExpire: false))
+    retention.update(Self.name(1, 2), Self.log(at: 20))
+    #expect([810, 811, 831].map { retention.expiringSoon(in: Self.id(1), at: $0) } == [0, 3, 9])
+    #expect(retention.nextExpired(at: 1_020) == nil && retention.nextExpired(at: 1_021) == Self.name(1, 2))
+    retention.exemptQueues = [Self.id(1)]
+    #expect(retention.nextExpired(at: 2_000) == nil)
   }
 
-  private static func drops(_ retention: inout DeadLetterRetention, at now: Int64) -> [DeadLetterLogName] {
-    var dropped: [DeadLetterLogName] = []
-    while let next = retention.nextDrop(at: now) {
-      dropped.append(next.log)
-      retention.remove(next.log)
-    }
-    return dropped
+  private static func log(pending: Int = 3, at time: Int64, mayExpire: Bool = true) -> DeadLetterRetention.Log {
+    DeadLetterRetention.Log(pending: pending, bytes: 1 << 30, copiedAt: time, mayExpire: mayExpire)
   }
 
   @Test("a segment whose failures are not copied yet is not released, and does not block other segments")
   func release() {
-    var chain = QueueChain(id: Self.id(1), holdsResults: false, limits: .init(keepBytes: 1 << 20), generation: 1)
+    var chain = QueueChain(id: Self.id(1), holdsResults: false, limits: .init(storageBytes: 1 << 20), generation: 1)
     for number in 1...4 { chain.insert(Self.id(number), number: number, at: 0) }
     for number in 1...3 { chain.finish(number, .init(counts: TaskCounts(), isCancelled: false, bytes: 1)) }
     #expect(chain.release(upTo: 1, at: 0) { $0.number != 1 } == [Self.id(2)])

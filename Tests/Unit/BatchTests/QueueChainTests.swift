@@ -12,9 +12,17 @@ import Testing
     #expect(world.segments.count > 20 && world.chain.segments.map(\.number) == world.open)
   }
 
-  @Test("without hold, no result is read twice, and none is lost silently", arguments: 1...20 as ClosedRange<UInt64>)
-  func unheld(seed: UInt64) throws {
+  @Test("without hold, a lagging consumer that acknowledges loses nothing", arguments: 1...20 as ClosedRange<UInt64>)
+  func acknowledged(seed: UInt64) throws {
     var world = QueueWorld(seed: seed, holds: false)
+    try world.run()
+    #expect(world.read == world.produced && world.expirations == 0 && world.segments.count(where: \.isDeleted) > 20)
+  }
+
+  @Test(
+    "without a cursor, no result is read twice, and none is lost silently", arguments: 1...20 as ClosedRange<UInt64>)
+  func unheld(seed: UInt64) throws {
+    var world = QueueWorld(seed: seed, holds: false, acknowledges: false)
     try world.run()
     #expect(world.read.union(world.lost) == world.produced && world.expirations > 0)
   }
@@ -23,7 +31,7 @@ import Testing
   func foreign() throws {
     func chain(queue: Int = 1, _ segments: [(id: Int, results: Int, isFinished: Bool)]) -> QueueChain {
       var chain = QueueChain(
-        id: QueueWorld.id(queue), holdsResults: true, limits: .init(keepBytes: 1 << 20), generation: 1)
+        id: QueueWorld.id(queue), holdsResults: true, limits: .init(storageBytes: 1 << 20), generation: 1)
       for (number, segment) in zip(1..., segments) {
         chain.insert(QueueWorld.id(segment.id), number: number, at: 0)
         chain.publish(number, results: segment.results)
@@ -42,7 +50,7 @@ import Testing
     ]
     for var other in others {
       #expect(throws: QueueChain.CursorError.foreign) { try other.nextRead(&cursor) }
-      #expect(throws: QueueChain.CursorError.foreign) { try other.acknowledge(cursor) }
+      #expect(throws: QueueChain.CursorError.foreign) { try other.acknowledge(cursor, as: "c", at: 0) }
       #expect(other.release(upTo: 9, at: 1 << 40).isEmpty)
     }
     let text = cursor.text
@@ -75,7 +83,10 @@ private struct QueueWorld {
   private(set) var read = Set<Result>()
   private(set) var lost = Set<Result>()
   private(set) var expirations = 0
-  private var limits = QueueChain.Limits(keepBytes: 400)
+  private var limits = QueueChain.Limits(storageBytes: 400)
+  private let acknowledges: Bool
+  /// What the segments store of the chain's cursors.
+  private var settings = QueueSettings()
   private var random: SplitMix64
   private var now: Int64 = 0
   private var cursor: QueueCursor
@@ -90,7 +101,8 @@ private struct QueueWorld {
     Array("\(segment.text) \(seq)".utf8)[...]
   }
 
-  init(seed: UInt64, holds: Bool) {
+  init(seed: UInt64, holds: Bool, acknowledges: Bool = true) {
+    self.acknowledges = acknowledges
     limits.maxSegmentTasks = 5
     limits.maxUnfinishedSegments = 4
     limits.predecessorRetention = 30
@@ -104,6 +116,7 @@ private struct QueueWorld {
   private var undeleted: [Int] { (1...segments.count).filter { !segments[$0 - 1].isDeleted } }
 
   mutating func run() throws {
+    if !chain.holdsResults { try acknowledge() }
     for _ in 0..<1_500 {
       now += 1
       switch roll(40) {
@@ -187,6 +200,14 @@ private struct QueueWorld {
       chain.insert(Self.id(number), number: number, kind: segments[number - 1].kind, at: now)
       report(number)
     }
+    chain.restore(settings.cursors)
+  }
+
+  private mutating func acknowledge() throws {
+    guard acknowledges else { return }
+    try chain.acknowledge(cursor, as: "consumer", at: now)
+    #expect(chain.unreadCounts.map(\.unread) == [produced.count - read.count])
+    settings.merge(settings.change(storing: chain.cursors))
   }
 
   private mutating func consume(upTo count: Int) throws {
@@ -212,7 +233,7 @@ private struct QueueWorld {
     }
     #expect(QueueCursor(cursor.text) == cursor && cursor.positions.count <= 5)
     // Some acknowledgements are lost.
-    if count == .max || roll(4) > 0 { try chain.acknowledge(cursor) }
+    if count == .max || roll(4) > 0 { try acknowledge() }
   }
 
   private mutating func release() {

@@ -13,7 +13,7 @@ import Testing
 
   private func rotation(_ ordinary: Head?, _ delayed: Head?, unfinished: Int = 99) -> QueueRotation {
     let heads = PerKind { $0 == .ordinary ? ordinary : delayed }
-    return QueueRotation(heads, unfinishedSegments: unfinished, limits: .init(keepBytes: 20 << 30))
+    return QueueRotation(heads, unfinishedSegments: unfinished, limits: .init(storageBytes: 20 << 30))
   }
 
   @Test("a segment rotates by task count, bytes or age, but not while it is paused", arguments: SegmentKind.allCases)

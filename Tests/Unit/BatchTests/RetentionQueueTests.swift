@@ -10,26 +10,75 @@ import Testing
     init(headroom: Int = .max) { queue = RetentionQueue(limit: 100, headroom: headroom) }
 
     /// Adds a finished batch. IDs descend with `time`, so that ID order never matches the order of finishing.
-    func end(at time: Int64, bytes: Int, streams: Int = 0, awaitsCallback: Bool = false) -> UUIDv7 {
+    func end(at time: Int64, bytes: Int, streams: Int = 0, awaitsCallback: Bool = false, isRead: Bool = false)
+      -> UUIDv7
+    {
       let id = UUIDv7(at: Timestamp(milliseconds: 1_000 - time), random: 0, 0)
       var reads = RetentionQueue.Reads()
       reads.streams = streams
       batches[id] = RetentionQueue.Usage(bytes: bytes, reads: reads, awaitsCallback: awaitsCallback)
-      queue.recordEnd(of: id, at: time)
+      queue.recordEnd(of: id, at: time, unreadBytes: isRead ? nil : bytes)
       return id
     }
 
-    func decide(_ bytes: Int, at now: Int64 = 10) -> RetentionQueue.Decision {
-      let decision = queue.decide(bytes: bytes, at: now) { batches[$0] }
-      if case .delete(let id) = decision { batches[id] = nil }
+    func decide(_ bytes: Int, deadLetters: Int = 0, at now: Int64 = 10) -> RetentionQueue.Decision {
+      let decision = queue.decide(bytes: bytes, deadLetterBytes: deadLetters, at: now) { batches[$0] }
+      if case .delete(let id) = decision { delete(id) }
       return decision
     }
 
     func expire(at now: Int64) -> [UUIDv7] {
       let ids = queue.takeExpired(before: 5, count: 10, at: now) { batches[$0] }
-      for id in ids { batches[id] = nil }
+      ids.forEach(delete)
       return ids
     }
+
+    func deleteOldestRead() -> UUIDv7? {
+      let id = queue.oldestRead { batches[$0] }
+      if let id { delete(id) }
+      return id
+    }
+
+    private func delete(_ id: UUIDv7) {
+      batches[id] = nil
+      queue.recordDeletion(of: id)
+    }
+  }
+
+  @Test("unread batches are skipped while they take less than half, unless running ones need their space")
+  func skipsUnread() {
+    let store = Store()
+    let ids = (1...4).map { store.end(at: $0, bytes: 20, isRead: $0 == 4) }
+    store.queue.recordSubmission(at: 5)
+    #expect(store.queue.protectedBytes == 50)
+    #expect((0..<2).map { _ in store.decide(101) } == [.delete(ids[0]), .delete(ids[3])])
+    #expect(store.decide(101, deadLetters: 1) == .fits && store.queue.protectedBytes == 40)
+    store.queue.recordRead(of: ids[2])
+    store.queue.compact { store.batches[$0] != nil }
+    #expect((0..<3).map { _ in store.decide(101) } == [.delete(ids[2]), .delete(ids[1]), .full])
+    #expect(store.queue.unreadBytes == 0)
+  }
+
+  @Test("a journal of old unread batches keeps a new one that has been read")
+  func keepsNewest() {
+    let store = Store()
+    let old = (1...9).map { store.end(at: $0, bytes: 11) }
+    let new = store.end(at: 10, bytes: 11)
+    store.queue.recordSubmission(at: 10)
+    store.queue.recordRead(of: new)
+    #expect(store.decide(110) == .delete(old[0]))
+  }
+
+  @Test("a small disk costs only batches that have been read and are not in use, the oldest first")
+  func smallDisk() {
+    let store = Store()
+    let unread = store.end(at: 1, bytes: 90)
+    let busy = store.end(at: 2, bytes: 1, streams: 1, isRead: true)
+    let read = (3...4).map { store.end(at: $0, bytes: 1) }
+    for id in read.reversed() { store.queue.recordRead(of: id) }
+    #expect((0..<3).map { _ in store.deleteOldestRead() } == read + [nil])
+    store.batches[busy] = RetentionQueue.Usage(bytes: 1)
+    #expect(store.deleteOldestRead() == busy && store.expire(at: 10) == [unread])
   }
 
   @Test("batches are deleted in the order in which they finished, those with a pending webhook last")

@@ -1,5 +1,4 @@
 import Batch
-import Glibc
 import HTTP
 import JSON
 import Loop
@@ -43,6 +42,8 @@ import Testing
       }
       let done = try await coordinator.done(path)
       #expect(done["ok"]?.int == 40 && done["retried"]?.int == 0, "\(done)")
+      // Above the usable size, retention would delete the batch once it has been read.
+      try await coordinator.until { coordinator.service.retention.limit.bytes > coordinator.journal.byteCount }
       let results = try await coordinator.get("\(path)/results").lines
       #expect(results.compactMap { $0["seq"]?.int } == Array(1...40))
       #expect(Set(results.compactMap { $0["index"]?.int }) == Set(0..<40))
@@ -57,9 +58,9 @@ import Testing
   }
 
   @Test(
-    "on a full disk, an acknowledged segment is deleted at once, and dead letters that cannot be copied are counted",
-    .enabled(if: SmallDisk.refusal == nil, "\(SmallDisk.refusal ?? "")"))
-  func acknowledgement() async throws {
+    "on a full disk, an acknowledged segment is deleted once its dead letters are copied, if need be to the reserve",
+    .enabled(if: SmallDisk.refusal == nil, "\(SmallDisk.refusal ?? "")"), arguments: [0, 4 << 20])
+  func acknowledgement(reserve: Int) async throws {
     let disk = try SmallDisk()
     defer { disk.remove() }
     let journalBytes = 1_000_000
@@ -81,12 +82,50 @@ import Testing
         page = try await coordinator.get("/queues/q/results?after=\(page["cursor"]?.string ?? "")").json
       }
 
-      disk.fill()
+      try await coordinator.expect(200, "POST", "/queues/q/ack", #"{"cursor":""}"#)
+      disk.fill(leaving: reserve)
+      try await coordinator.until { coordinator.journal.engine.failure == .full }
       let cursor = try #require(page["cursor"]?.string)
-      #expect(try await coordinator.send("POST", "/queues/q/ack", body: #"{"cursor":"\#(cursor)"}"#).status == 200)
+      try await coordinator.expect(200, "POST", "/queues/q/ack", #"{"cursor":"\#(cursor)"}"#)
+      if reserve == 0 {
+        // The journal retries the copy during this wait.
+        try await coordinator.loop.sleep(for: JournalLimits.retryInterval * 2)
+        #expect(try await coordinator.get("/queues/q").json["segments"]?.elements?.count == 3)
+        disk.empty()
+      }
       let queue = try await coordinator.wait(for: "/queues/q") { $0["segments"]?.elements?.count == 2 }
-      #expect(queue["dead_letters_dropped"]?.int == 1 && queue["dead_letters"]?.int == 2, "\(queue)")
+      #expect(queue["dead_letters_dropped"] == nil && queue["dead_letters"]?.int == 3, "\(queue)")
+      try await coordinator.expect(200, "POST", "/queues/q/ack", #"{"cursor":"","name":"new"}"#)
+      #expect(try await coordinator.expect(200, "DELETE", "/queues/q/errors")["discarded"]?.int == 3)
+    }
+  }
+
+  @Test(
+    "a purge and a drop use the reserve of a full disk, while other results wait",
+    .enabled(if: SmallDisk.refusal == nil, "\(SmallDisk.refusal ?? "")"))
+  func purgeAndDrop() async throws {
+    let disk = try SmallDisk()
+    defer { disk.remove() }
+    try await TestCoordinator.run(in: disk.path) { coordinator in
+      let node = try coordinator.node("n1") { $0.begin() }
+      let batch = try await coordinator.submit(#"[{"task":"echo"}]"#)
+      let backlog = "[\(Array(repeating: #"{"task":"absent"}"#, count: 3_000).joined(separator: ","))]"
+      for name in ["purged", "dropped"] {
+        try await coordinator.expect(201, "PUT", "/queues/\(name)", "{}")
+        try await coordinator.expect(202, "POST", "/queues/\(name)/tasks", backlog)
+      }
+      try await coordinator.until { node.begun.count == 1 }
+
+      disk.fill(leaving: 4 << 20)
+      node.shards[0].completeAll()
+      try await coordinator.until { coordinator.journal.engine.failure == .full }
+      #expect(try await coordinator.expect(200, "DELETE", "/queues/purged/tasks")["cancelled"]?.int == 3_000)
+      try await coordinator.expect(204, "DELETE", "/queues/dropped")
+      _ = try await coordinator.wait(for: "/batches") { $0["batches"]?.elements?.count == 2 }
+      try await coordinator.expect(507, "POST", "/queues/purged/tasks", backlog)
+      #expect(try await coordinator.get("\(batch)/results").body.isEmpty, "an ordinary result has used the reserve")
       disk.empty()
+      #expect(try await coordinator.done(batch)["ok"]?.int == 1)
     }
   }
 
@@ -122,48 +161,4 @@ import Testing
       #expect(try await coordinator.get("/batches").json["batches"]?.elements?.count == 2)
     }
   }
-}
-
-/// A file system that a test can fill. It is slightly larger than the space that the journal always leaves free.
-private struct SmallDisk {
-  private let mountPoint = TemporaryDirectory()
-  private static let filler = "filler"
-
-  var path: String { "\(mountPoint.path)/data" }
-
-  /// The reason why a small disk cannot be mounted here, or nil if it can.
-  static let refusal: String? = {
-    guard geteuid() == 0 else { return "mounting a small disk needs root" }
-    do throws(Failure) {
-      try SmallDisk().remove()
-      return nil
-    } catch {
-      return "a small disk cannot be mounted here: errno \(error.errno)"
-    }
-  }()
-
-  struct Failure: Error { let errno: Int32 }
-
-  init() throws(Failure) {
-    guard mount("tmpfs", mountPoint.path, "tmpfs", 0, "size=\(JournalLimits.minFreeDiskBytes + (8 << 20))") == 0 else {
-      let reason = errno
-      mountPoint.remove()
-      throw Failure(errno: reason)
-    }
-  }
-
-  func remove() {
-    umount2(mountPoint.path, Int32(MNT_DETACH))
-    mountPoint.remove()
-  }
-
-  /// Uses up all free space.
-  func fill() {
-    let file = open("\(mountPoint.path)/\(Self.filler)", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-    defer { close(file) }
-    let bytes = [UInt8](repeating: 0, count: 64 << 10)
-    while write(file, bytes, bytes.count) > 0 {}  // The last write may be partial, so no byte stays free.
-  }
-
-  func empty() { unlink("\(mountPoint.path)/\(Self.filler)") }
 }

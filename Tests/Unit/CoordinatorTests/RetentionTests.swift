@@ -12,8 +12,12 @@ import Testing
     for text in ["1d,1GiB", "1GiB,1d"] {
       #expect(try Retention(text) == Retention(age: .seconds(86_400), bytes: 1 << 30))
     }
-    // The first release accepted this form.
-    #expect(try Retention("1m,2m").age == .seconds(120))
+  }
+
+  @Test("two ages or two sizes are refused, with the spelling of megabytes", arguments: ["30d,500m", "1GB,7d,2GB"])
+  func repeated(_ text: String) {
+    let error = #expect(throws: UsageError.self) { try Retention(text) }
+    #expect(error.map { "\($0)".contains("500MB") } == true)
   }
 
   @Test("an invalid retention value is refused", arguments: ["", "7", "0d", "1m,"])

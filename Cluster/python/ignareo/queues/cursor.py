@@ -23,6 +23,9 @@ class CursorFile:
     def __init__(self, path: str | os.PathLike[str]) -> None:
         # The loop's body may change the working directory.
         self.path = os.path.abspath(path)
+        directory, base = os.path.split(self.path)
+        # Links are resolved as by the command, because a second name for one file would be an abandoned cursor.
+        self.name = os.fsencode(os.path.join(os.path.realpath(directory), base)).decode(errors="replace")
         self._pid = os.getpid()
         self._lock = self._acquire_lock()
 

@@ -89,7 +89,7 @@ class Queue:
         """Creates the queue. Repeating that replaces the values of `secrets`. Other options raise `ClusterError`.
 
         Args:
-            hold: keep results until a loop over `results(cursor=...)` has read them.
+            hold: keep results even before the first loop over `results(cursor=...)`, and delete acknowledged ones.
             defaults, secrets, stop_after: as in `PUT /queues/NAME`.
         """
         options = {"hold": hold, "defaults": defaults, "secrets": secrets, "stop_after": stop_after}
@@ -131,7 +131,8 @@ class Queue:
 
         Args:
             cursor: a file that remembers the position. It advances when the loop is done with a page of results, so a
-                crash or a `break` repeats that page. Without it, the loop starts at the oldest result that is kept.
+                crash or a `break` repeats that page. The queue keeps the results that it has not passed. Without it,
+                the loop starts at the oldest result that is kept.
             follow: wait for more results, without end.
         """
         with contextlib.nullcontext() if cursor is None else contextlib.closing(CursorFile(cursor)) as file:

@@ -19,6 +19,7 @@ package enum AuditAction: String {
   case resumeQueue = "resume_queue"
   case changeQueue = "change_queue"
   case purgeQueue = "purge_queue"
+  case forgetCursor = "forget_cursor"
   case dropQueue = "drop_queue"
   case retryDeadLetters = "retry_dead_letters"
   case discardDeadLetters = "discard_dead_letters"

@@ -1,7 +1,10 @@
 package import Clockwork
 
 /// Decides which finished batch to delete next when the journal exceeds its retention limits. Normally that is the
-/// batch that finished first. There are two exceptions:
+/// batch that finished first. There are three exceptions:
+/// - *Unread* batches are skipped while they take less than half of the size limit. They are then deleted only if
+///   running batches could otherwise not continue. Always deleting read batches first would let old unread ones
+///   displace each new batch before its user could retry it.
 /// - A batch is *spared* (kept for a while) if a client probably still wants to read it. The largest spared batch does
 ///   not count toward the size limit, up to `headroom` bytes. A batch that fills the limit by itself can thus be read
 ///   without blocking all other batches.
@@ -16,8 +19,6 @@ package struct RetentionQueue: Sendable {
     package var streams = 0
     /// The time of the latest read.
     package var latest: Int64 = 0
-    /// Whether a client has read the last result.
-    package var reachedEnd = false
 
     package init() {}
   }
@@ -34,9 +35,6 @@ package struct RetentionQueue: Sendable {
       self.reads = reads
       self.awaitsCallback = awaitsCallback
     }
-
-    /// Whether a client is still reading the results, or none has read them to the end.
-    var isUnread: Bool { reads.streams > 0 || !reads.reachedEnd }
   }
 
   /// `fits` means that nothing has to be deleted. `full` means that the limit is exceeded but no batch can be deleted.
@@ -64,12 +62,17 @@ package struct RetentionQueue: Sendable {
   /// The maximum number of spared batches, which is small because each decision examines all of them.
   private static let maxSpared = 64
 
+  /// The total size of the finished batches that are unread.
+  package private(set) var unreadBytes = 0
   /// The retention limit, in bytes.
   private let limit: Int
   /// The maximum number of bytes of the largest spared batch that do not count toward `limit`.
   private let headroom: Int
-  /// The finished batches that are neither spared nor deferred, earliest end first.
-  private var queue = MinHeap<Entry>()
+  /// The finished batches that are neither spared nor deferred, earliest end first. An entry stays in `unreadQueue`
+  /// after its batch has been read, and is then ignored.
+  private var readQueue = MinHeap<Entry>()
+  private var unreadQueue = MinHeap<Entry>()
+  private var unread: [UUIDv7: (endedAt: Int64, bytes: Int)] = [:]
   private var spared: [Entry] = []
   /// The batches that are due for deletion, but had a webhook or a result stream in progress when they were examined.
   private var deferred: [Entry] = []
@@ -84,33 +87,73 @@ package struct RetentionQueue: Sendable {
 
   package mutating func recordSubmission(at now: Int64) { submittedAt = max(submittedAt, now) }
 
-  package mutating func recordEnd(of id: UUIDv7, at time: Int64) { queue.insert(Entry(endedAt: time, id: id)) }
+  /// - Parameter unreadBytes: the batch's size, or nil if it has been read.
+  package mutating func recordEnd(of id: UUIDv7, at time: Int64, unreadBytes bytes: Int?) {
+    if let bytes {
+      unread[id] = (time, bytes)
+      unreadBytes += bytes
+    }
+    enqueue(Entry(endedAt: time, id: id))
+  }
+
+  /// Has no effect on a batch that has not finished.
+  package mutating func recordRead(of id: UUIDv7) {
+    guard let endedAt = unread[id]?.endedAt else { return }
+    recordDeletion(of: id)
+    if !(spared + deferred).contains(where: { $0.id == id }) { enqueue(Entry(endedAt: endedAt, id: id)) }
+  }
+
+  package mutating func recordDeletion(of id: UUIDv7) { unreadBytes -= unread.removeValue(forKey: id)?.bytes ?? 0 }
+
+  /// The size of the unread batches that new work must not displace.
+  package var protectedBytes: Int { min(unreadBytes, limit / 2) }
 
   /// Removes the entries of batches that were already deleted by other means.
   package mutating func compact(keeping exists: (UUIDv7) -> Bool) {
-    let entries = queue.elements
-    queue = MinHeap()
-    for entry in entries where exists(entry.id) { queue.insert(entry) }
+    let entries = readQueue.elements.filter { exists($0.id) } + unreadQueue.elements.filter { isUnread($0) }
+    readQueue = MinHeap()
+    unreadQueue = MinHeap()
+    for entry in entries { enqueue(entry) }
   }
 
-  /// Decides what to do when all batches together occupy `bytes`. The decision stays the same until the caller acts on
-  /// it.
-  package mutating func decide(bytes: Int, at now: Int64, _ lookup: Lookup) -> Decision {
+  /// Decides what to do when the journal occupies `bytes`. The decision stays the same until the caller acts on it.
+  ///
+  /// - Parameter deadLetterBytes: a part of `bytes` that displaces finished batches, but never makes the journal full.
+  package mutating func decide(bytes: Int, deadLetterBytes: Int = 0, at now: Int64, _ lookup: Lookup) -> Decision {
+    let usual = decide(bytes: bytes, skipsUnread: unreadBytes < limit / 2, at: now, lookup)
+    guard usual == .full else { return usual }
+    let lastResort = decide(bytes: bytes - deadLetterBytes, skipsUnread: false, at: now, lookup)
+    // If nothing else is left, delete a deferred batch even though it is busy.
+    guard lastResort == .full, let entry = deferred.first else { return lastResort }
+    return .delete(entry.id)
+  }
+
+  private mutating func decide(bytes: Int, skipsUnread: Bool, at now: Int64, _ lookup: Lookup) -> Decision {
     guard bytes > limit else { return .fits }
     while true {
-      let (largest, expendable) = reviewSpared(at: now, lookup)
+      let (largest, expendable) = reviewSpared(skipsUnread: skipsUnread, at: now, lookup)
       if bytes - min(largest, headroom) <= limit { return .fits }
       deferred.removeAll { lookup($0.id) == nil }
-      if let entry = deferred.first(where: { lookup($0.id).map { !isBusy($0) } == true }) { return .delete(entry.id) }
+      if let entry = deferred.first(where: { isIdle($0, lookup) && !(skipsUnread && isUnread($0)) }) {
+        return .delete(entry.id)
+      }
       // The largest spared batch does not count toward the limit, so deleting the only spared batch helps only if it
       // exceeds the headroom.
       if let expendable, spared.count > 1 || largest > headroom { return .delete(expendable) }
-      // If no more batches can be examined, delete a deferred batch as a last resort, even though it is busy.
-      guard spared.count < Self.maxSpared, !queue.isEmpty else {
-        return deferred.first.map { .delete($0.id) } ?? .full
-      }
-      if let id = advance(at: now, lookup) { return .delete(id) }
+      guard spared.count < Self.maxSpared, oldest(skipsUnread: skipsUnread) != nil else { return .full }
+      if let id = advance(skipsUnread: skipsUnread, at: now, lookup) { return .delete(id) }
     }
+  }
+
+  /// The batch to delete if the disk is smaller than the limit: the oldest one that has been read and is not in use.
+  package mutating func oldestRead(_ lookup: Lookup) -> UUIDv7? {
+    while let entry = readQueue.first, !isIdle(entry, lookup) {
+      _ = readQueue.removeFirst()
+      deferred.append(entry)
+    }
+    deferred.removeAll { lookup($0.id) == nil }
+    let examined = (spared + deferred).filter { !isUnread($0) && isIdle($0, lookup) }
+    return (examined + [readQueue.first].compactMap(\.self)).min()?.id
   }
 
   /// Returns up to `count` batches that finished before `time`. The caller must delete them.
@@ -122,20 +165,43 @@ package struct RetentionQueue: Sendable {
     }
     deferred.removeAll { lookup($0.id) == nil }
     var due = (spared + deferred).filter(isDue).prefix(count).map(\.id)
-    while due.count < count, let entry = queue.first, entry.endedAt < time {
-      _ = queue.removeFirst()
+    while due.count < count, let entry = oldest(skipsUnread: false), entry.endedAt < time {
+      dequeue(entry)
       if isDue(entry) { due.append(entry.id) } else { deferred.append(entry) }
     }
     return due
   }
 
-  private func isBusy(_ usage: Usage) -> Bool { usage.awaitsCallback || usage.reads.streams > 0 }
+  private func isUnread(_ entry: Entry) -> Bool { unread[entry.id] != nil }
+
+  /// Whether the batch exists, and has neither a pending webhook nor an open result stream.
+  private func isIdle(_ entry: Entry, _ lookup: Lookup) -> Bool {
+    lookup(entry.id).map { !$0.awaitsCallback && $0.reads.streams == 0 } ?? false
+  }
+
+  private mutating func enqueue(_ entry: Entry) {
+    if isUnread(entry) { unreadQueue.insert(entry) } else { readQueue.insert(entry) }
+  }
+
+  /// - Precondition: `oldest` has just returned the entry.
+  private mutating func dequeue(_ entry: Entry) {
+    _ = isUnread(entry) ? unreadQueue.removeFirst() : readQueue.removeFirst()
+  }
+
+  /// The queued batch that finished first.
+  private mutating func oldest(skipsUnread: Bool) -> Entry? {
+    while let entry = unreadQueue.first, !isUnread(entry) { _ = unreadQueue.removeFirst() }
+    guard !skipsUnread, let unread = unreadQueue.first else { return readQueue.first }
+    return min(unread, readQueue.first ?? unread)
+  }
 
   /// Stops sparing the batches whose time is up.
   ///
   /// - Returns: the size of the largest batch that is still spared, and the first spared batch that may be deleted to
   ///   make space for new work.
-  private mutating func reviewSpared(at now: Int64, _ lookup: Lookup) -> (largest: Int, expendable: UUIDv7?) {
+  private mutating func reviewSpared(skipsUnread: Bool, at now: Int64, _ lookup: Lookup)
+    -> (largest: Int, expendable: UUIDv7?)
+  {
     var largest = 0
     var expendable = UUIDv7?.none
     let entries = spared
@@ -144,35 +210,36 @@ package struct RetentionQueue: Sendable {
       guard let usage = lookup(entry.id) else { continue }
       let idleTime = entry.idleTime(usage, at: now)
       guard idleTime < Self.sparedFor else {
-        queue.insert(entry)
+        enqueue(entry)
         continue
       }
       spared.append(entry)
       largest = max(largest, usage.bytes)
       // A spared batch is expendable once it has been read to the end, or has been idle for `blocksFor`.
-      if !usage.isUnread || idleTime >= Self.blocksFor { expendable = expendable ?? entry.id }
+      let isWanted = (isUnread(entry) || usage.reads.streams > 0) && idleTime < Self.blocksFor
+      if !isWanted, !(skipsUnread && isUnread(entry)) { expendable = expendable ?? entry.id }
     }
     return (largest, expendable)
   }
 
   /// Returns the first queued batch that may be deleted. Returns nil after sparing a batch, or if the queue is empty.
-  private mutating func advance(at now: Int64, _ lookup: Lookup) -> UUIDv7? {
-    while let entry = queue.first {
+  private mutating func advance(skipsUnread: Bool, at now: Int64, _ lookup: Lookup) -> UUIDv7? {
+    while let entry = oldest(skipsUnread: skipsUnread) {
       if let usage = lookup(entry.id) {
         // Spare a batch that is being read. Also spare a batch that takes more than half the limit, and an unread one
         // that ended after the latest submission. These two can reach the front of the queue as soon as they finish,
         // before their client has had time to read them.
         let isNeeded =
-          usage.reads.streams > 0 || usage.bytes > limit / 2 || usage.isUnread && entry.endedAt > submittedAt
+          usage.reads.streams > 0 || usage.bytes > limit / 2 || isUnread(entry) && entry.endedAt > submittedAt
         if isNeeded, entry.idleTime(usage, at: now) < Self.sparedFor {
           spared.append(entry)
-          _ = queue.removeFirst()
+          dequeue(entry)
           return nil
         }
         guard usage.awaitsCallback else { return entry.id }
         deferred.append(entry)
       }
-      _ = queue.removeFirst()
+      dequeue(entry)
     }
     return nil
   }

@@ -25,11 +25,14 @@ package struct QueueBackpressure: Sendable {
     refused = (request, now)
   }
 
+  /// Whether a producer is probably waiting to retry a refused request.
+  package func isRefusing(at now: Instant) -> Bool { refused.map { now - $0.at < Self.retryWindow } ?? false }
+
   /// The storage size that the next request is expected to need. After a recent refusal this is the size of the refused
   /// request, because the producer will retry it, and space for a single task may not be enough.
   package func expectedRequest(at now: Instant) -> Footprint {
     let smallest = Footprint(task: [])
-    guard let refused, now - refused.at < Self.retryWindow, refused.request.total > smallest.total else {
+    guard let refused, isRefusing(at: now), refused.request.total > smallest.total else {
       return smallest
     }
     return refused.request

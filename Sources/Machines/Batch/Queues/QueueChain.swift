@@ -12,20 +12,23 @@ package struct QueueChain: Sendable {
     /// The age at which a segment is replaced. Times within a batch are 32-bit milliseconds, and age-based retention
     /// can delete only batches that have ended.
     package var maxSegmentAge: Int64 = 86_400_000
-    package var maxSegmentBytes: Int
     package var maxUnfinishedSegments = 100
-    /// The maximum size of unacknowledged segments. Applies only if the queue retains results until they are
-    /// acknowledged.
-    package var maxUnacknowledgedBytes: Int
     /// How long a segment is retained after a newer one of its kind replaces it, so that a restarted coordinator finds
     /// its idempotency keys.
     package var predecessorRetention: Int64 = 600_000
+    /// The journal's size limit, which changes with the free disk space.
+    package var storageBytes: Int
+    /// How long after its end a cursor can hold a segment, unless the queue has the option `hold`.
+    package let maxUnreadAge: Int64
 
-    /// - Parameter keepBytes: the journal's retention limit, in bytes.
-    package init(keepBytes: Int) {
-      maxSegmentBytes = min(64 << 20, keepBytes / 16)
-      maxUnacknowledgedBytes = keepBytes / 4
+    package init(storageBytes: Int, maxUnreadAge: Int64 = .max) {
+      self.storageBytes = storageBytes
+      self.maxUnreadAge = maxUnreadAge
     }
+
+    var maxSegmentBytes: Int { min(64 << 20, storageBytes / 16) }
+    /// The maximum size of unacknowledged segments. Applies only if the queue has the option `hold`.
+    var maxUnacknowledgedBytes: Int { storageBytes / 4 }
   }
 
   package struct Segment: Sendable {
@@ -38,8 +41,8 @@ package struct QueueChain: Sendable {
     package fileprivate(set) var resultCount = 0
     /// Nil while the segment is unfinished.
     package fileprivate(set) var end: End?
-    /// Whether a consumer has confirmed that it has read all of the segment's results.
-    fileprivate var isAcknowledged = false
+    /// Whether the queue keeps the segment for a consumer.
+    fileprivate var isHeld: Bool
     fileprivate var isReleased = false
   }
 
@@ -48,11 +51,13 @@ package struct QueueChain: Sendable {
     package let counts: TaskCounts
     package let isCancelled: Bool
     package let bytes: Int
+    fileprivate let time: Int64
 
-    package init(counts: TaskCounts, isCancelled: Bool, bytes: Int) {
+    package init(counts: TaskCounts, isCancelled: Bool, bytes: Int, at time: Int64 = 0) {
       self.counts = counts
       self.isCancelled = isCancelled
       self.bytes = bytes
+      self.time = time
     }
   }
 
@@ -60,6 +65,7 @@ package struct QueueChain: Sendable {
   package struct Totals: Sendable {
     package fileprivate(set) var counts = TaskCounts()
     package fileprivate(set) var bytes = 0
+    /// The size of the finished segments that are kept for a consumer.
     package fileprivate(set) var unacknowledgedBytes = 0
     /// The size of the finished segments that are not released.
     package fileprivate(set) var pinnedBytes = 0
@@ -87,12 +93,17 @@ package struct QueueChain: Sendable {
     case foreign
     /// Results that the cursor had not read were deleted. `resume` is a cursor that skips only those results.
     case expired(resume: QueueCursor)
+    /// The cursor has a new name, and the queue has no slot for it.
+    case tooMany
   }
 
   private static let maxRememberedDeletions = 1_000
 
-  /// Whether the queue retains results until a consumer acknowledges them.
+  /// The option `hold`: the queue keeps all results while it has no cursor, however old they are.
   package let holdsResults: Bool
+  package var limits: Limits
+  /// The consumers' latest acknowledgements, by name.
+  package private(set) var cursors: [String: NamedCursor] = [:]
   /// Sorted by number.
   package private(set) var segments: [Segment] = []
   /// The numbers of the unfinished segments, in ascending order.
@@ -100,7 +111,6 @@ package struct QueueChain: Sendable {
   package private(set) var finished = Totals()
   /// The queue's ID.
   private let id: UUIDv7
-  private let limits: Limits
   /// A random number that changes each time the chain is restored from the journal.
   private let generation: Int
   private var newestNumbers = PerKind<Int?> { _ in nil }
@@ -127,7 +137,7 @@ package struct QueueChain: Sendable {
   /// - Precondition: the chain has no segment with that number.
   package mutating func insert(_ id: UUIDv7, number: Int, kind: SegmentKind = .ordinary, at now: Int64) {
     precondition(self[number] == nil, "a second segment \(number)")
-    segments.insert(Segment(number: number, id: id, kind: kind), at: firstIndex(from: number))
+    segments.insert(Segment(number: number, id: id, kind: kind, isHeld: isHeld(number)), at: firstIndex(from: number))
     unfinished.insert(number, at: unfinished.firstIndex { $0 > number } ?? unfinished.count)
     newestNumbers[kind] = max(number, newestNumbers[kind] ?? number)
     rotatedAt[kind] = now
@@ -264,25 +274,68 @@ package struct QueueChain: Sendable {
     (segments.last?.number ?? 0) + 1 - number - (segments.count - firstIndex(from: number))
   }
 
-  // MARK: Retention
+  // MARK: Acknowledgements
 
-  /// Marks the segments that the cursor has read completely as acknowledged.
-  package mutating func acknowledge(_ cursor: QueueCursor) throws(CursorError) {
-    try validate(of: cursor)
-    for index in acknowledged(by: cursor) { update(at: index) { $0.isAcknowledged = true } }
+  /// Takes over the cursors that an earlier coordinator has stored. Call this before any segment is released.
+  package mutating func restore(_ cursors: [String: NamedCursor]) {
+    self.cursors = cursors
+    updateHolds()
   }
 
-  /// Whether acknowledging the cursor would mark another segment.
-  package func isWorthAcknowledging(_ cursor: QueueCursor) -> Bool { !acknowledged(by: cursor).isEmpty }
+  /// Records that the consumer with this name has processed the results up to the cursor.
+  package mutating func acknowledge(_ cursor: QueueCursor, as name: String, at now: Int64) throws(CursorError) {
+    try validate(of: cursor)
+    guard cursors[name] != nil || cursors.count < NamedCursor.maxPerQueue else { throw .tooMany }
+    guard cursors[name]?.position.hasSameSegments(as: cursor) != true else {
+      cursors[name]?.position = cursor
+      return
+    }
+    // A restart forgets which segments were released, so those that are due count as released too.
+    let due = Set(releasable(at: now).map(\.number))
+    cursors[name] = NamedCursor(
+      at: cursor, among: segments.map { ($0.number, isKept: !$0.isReleased && !due.contains($0.number)) })
+    updateHolds()
+  }
 
-  /// The indexes of the unacknowledged segments that the cursor has read completely.
-  private func acknowledged(by cursor: QueueCursor) -> [Int] {
-    guard holdsResults else { return [] }
-    let listed = Set(cursor.positions.map(\.number))
-    return (0..<firstIndex(from: cursor.next)).filter {
-      !segments[$0].isAcknowledged && !listed.contains(segments[$0].number)
+  package mutating func forgetCursor(named name: String) {
+    cursors[name] = nil
+    updateHolds()
+  }
+
+  /// Whether a consumer that has advanced from `start` to `cursor` has passed a segment that the queue keeps for one.
+  package func passesHeldSegment(from start: QueueCursor, to cursor: QueueCursor) -> Bool {
+    !cursor.hasSameSegments(as: start)
+      && segments.contains { $0.isHeld && cursor.hasPassed($0.number) && !start.hasPassed($0.number) }
+  }
+
+  /// For each cursor, the number of stored results that follow it. Sorted by name.
+  package var unreadCounts: [(name: String, unread: Int)] {
+    var resultsBefore = [0]
+    for segment in segments { resultsBefore.append(resultsBefore[resultsBefore.count - 1] + segment.resultCount) }
+    return cursors.sorted { $0.key < $1.key }.map { name, cursor in
+      let unstarted = resultsBefore[segments.count] - resultsBefore[firstIndex(from: cursor.position.next)]
+      return (name, cursor.position.positions.compactMap(unread).reduce(unstarted) { $0 + $1.through - $1.after })
     }
   }
+
+  /// Of the cursors that hold the oldest finished segment that is held, the one with the most unread results.
+  package var slowestCursor: (name: String, unread: Int)? {
+    guard let oldest = segments.first(where: { $0.end != nil && $0.isHeld }) else { return nil }
+    return unreadCounts.filter { cursors[$0.name]?.holds(oldest.number) == true }.max { $0.unread < $1.unread }
+  }
+
+  private func isHeld(_ number: Int) -> Bool {
+    cursors.isEmpty ? holdsResults : cursors.values.contains { $0.holds(number) }
+  }
+
+  private mutating func updateHolds() {
+    for index in segments.indices where !segments[index].isReleased {
+      let isHeld = isHeld(segments[index].number)
+      update(at: index) { $0.isHeld = isHeld }
+    }
+  }
+
+  // MARK: Retention
 
   /// The finished, unreleased segments that the queue no longer needs. Their failed tasks may still have to be copied
   /// to a dead letter log (see `release`).
@@ -293,8 +346,9 @@ package struct QueueChain: Sendable {
       now - rotatedAt[kind] < limits.predecessorRetention ? latest(2, of: kind).map(\.number) : []
     }
     // The last segment is never released.
-    return segments.dropLast().filter {
-      $0.end != nil && !$0.isReleased && ($0.isAcknowledged || !holdsResults) && !needed.contains($0.number)
+    return segments.dropLast().filter { segment in
+      guard !segment.isReleased, let end = segment.end, !needed.contains(segment.number) else { return false }
+      return !segment.isHeld || !holdsResults && now - end.time > limits.maxUnreadAge
     }
   }
 
@@ -312,7 +366,10 @@ package struct QueueChain: Sendable {
     -> [UUIDv7]
   {
     releasable(at: now).filter(isCopied).prefix(count).map { segment in
-      update(segment.number) { $0.isReleased = true }
+      update(segment.number) {
+        $0.isReleased = true
+        $0.isHeld = false
+      }
       return segment.id
     }
   }
@@ -350,7 +407,7 @@ package struct QueueChain: Sendable {
     guard let end = segment.end else { return }
     if sign > 0 { finished.counts.add(end.counts) } else { finished.counts.subtract(end.counts) }
     finished.bytes += sign * end.bytes
-    if !segment.isAcknowledged { finished.unacknowledgedBytes += sign * end.bytes }
+    if segment.isHeld { finished.unacknowledgedBytes += sign * end.bytes }
     if !segment.isReleased { finished.pinnedBytes += sign * end.bytes }
   }
 }

@@ -41,6 +41,14 @@ package struct QueueCursor: Sendable, Equatable {
     self.generation = generation
   }
 
+  /// Whether the consumer has read the segment with this number completely.
+  func hasPassed(_ number: Int) -> Bool { number < next && !positions.contains { $0.number == number } }
+
+  /// Whether both cursors have started and passed the same segments.
+  func hasSameSegments(as other: QueueCursor) -> Bool {
+    next == other.next && positions.elementsEqual(other.positions) { $0.number == $1.number }
+  }
+
   /// Uses the ID's low 32 bits, which are random.
   static func fingerprint(of id: UUIDv7) -> Int { Int(UInt32(truncatingIfNeeded: id.low)) }
 

@@ -18,14 +18,30 @@ package struct QueueSettings: Sendable, Equatable {
   package private(set) var consumers: [String]?
   /// Task defaults by field name. A JSON null restores the value that the queue was created with.
   private var defaults: [String: JSONValue] = [:]
+  /// The consumers' cursors by name. In a change, nil removes one.
+  private var cursorEntries: [String: NamedCursor?] = [:]
 
   package init() {}
 
-  /// Applies later settings. Each list is replaced as a whole, and defaults are merged field by field.
+  package var cursors: [String: NamedCursor] { cursorEntries.compactMapValues { $0 } }
+
+  /// The change that brings these settings up to date with a queue's `cursors`. It omits progress within a segment,
+  /// which would cost a write for each page of results.
+  package func change(storing cursors: [String: NamedCursor]) -> QueueSettings {
+    var change = QueueSettings()
+    for name in cursorEntries.keys where cursors[name] == nil { change.cursorEntries[name] = .some(nil) }
+    for (name, cursor) in cursors where !cursor.holdsSameSegments(as: cursorEntries[name] ?? nil) {
+      change.cursorEntries[name] = cursor
+    }
+    return change
+  }
+
+  /// Applies later settings. Each list is replaced as a whole, and defaults and cursors are merged by name.
   mutating func merge(_ later: QueueSettings) {
     producers = later.producers ?? producers
     consumers = later.consumers ?? consumers
     defaults.merge(later.defaults) { $1 }
+    for (name, cursor) in later.cursorEntries { cursorEntries[name] = cursor.map(Optional.some) }
   }
 
   /// Returns the task defaults, as JSON, with the changes applied.
@@ -49,6 +65,9 @@ package struct QueueSettings: Sendable, Equatable {
   init(_ change: JSONValue) throws(TaskSpecError) {
     producers = try Self.names("producers", in: change)
     consumers = try Self.names("consumers", in: change)
+    for cursor in change["cursors"]?.members ?? [] {
+      cursorEntries[cursor.key.string] = .some(NamedCursor(cursor.value))
+    }
     guard let given = change["defaults"] else { return }
     guard given.kind == .object else {
       throw TaskFields.invalidValue("defaults", "an object such as {\"attempts\":3}", given)
@@ -72,6 +91,19 @@ package struct QueueSettings: Sendable, Equatable {
     return Set(names).sorted()
   }
 
+  /// Writes the form that the journal stores.
+  func writeWithCursors(into object: inout JSONWriter) {
+    write(into: &object)
+    guard !cursorEntries.isEmpty else { return }
+    object.object("cursors") { object in
+      for (name, cursor) in cursorEntries.sorted(by: { $0.key < $1.key }) {
+        object.key(name)
+        if let cursor { object.object { cursor.write(into: &$0) } } else { object.null() }
+      }
+    }
+  }
+
+  /// Writes the settings that a `PATCH` can change.
   package func write(into object: inout JSONWriter) {
     if let producers { object.member("producers", producers) }
     if let consumers { object.member("consumers", consumers) }

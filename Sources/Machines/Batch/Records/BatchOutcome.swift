@@ -108,7 +108,7 @@ package struct BatchOutcome: Sendable, Equatable {
     if !change.isEmpty {
       writer.object("change") {
         change.write(into: &$0)
-        change.queue.write(into: &$0)
+        change.queue.writeWithCursors(into: &$0)
       }
     }
     if !pauses.isEmpty { writer.object("pauses") { pauses.write(into: &$0) } }

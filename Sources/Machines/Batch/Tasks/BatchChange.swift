@@ -89,7 +89,7 @@ package struct BatchChange: Sendable, Equatable {
     var writer = JSONWriter()
     writer.object { object in
       write(into: &object)
-      queue.write(into: &object)
+      queue.writeWithCursors(into: &object)
       if let doubt { object.object("doubt") { doubt.write(into: &$0) } }
     }
     return writer.bytes

@@ -108,8 +108,8 @@ private struct OpenBatch: AdditionTarget {
   /// Python program's code could otherwise use up that exemption before its first task.
   var heldBytes: Int { batch.journal.account.footprint.stored - writer.machine.code(of: batch.id).byteCount }
 
-  var overQuota: Problem {
-    AdditionQuota.refusal(
+  func refusal(by quota: AdditionQuota) -> Problem {
+    quota.refusal(
       instance: "/batches/\(batch.id.text)",
       fix: "continue in a new batch and close this one (`ignareo close \(batch.id.text)`), which lets retention "
         + "delete it and its results")

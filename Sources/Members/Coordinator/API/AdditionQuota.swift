@@ -10,27 +10,28 @@ import Net
 /// Guarded by: the loop's thread.
 final class AdditionQuota {
   private let journal: Journal
-  /// 15/16 of the retention size limit (`--keep`), in bytes.
-  private let maxBytes: Int
-  /// A batch or pool smaller than this is not what filled the journal, so additions to it are always admitted.
-  private let exemptBytes: Int
+  private let retention: BatchRetention
   /// Admitted requests that are not committed yet. The journal writes a large request in several steps, so a part of it
   /// may be counted twice for a while, which errs on the safe side.
   private var uncommitted = Footprint.zero
 
-  init(journal: Journal, retention: Retention) {
+  init(journal: Journal, retention: BatchRetention) {
     self.journal = journal
-    maxBytes = retention.bytes - retention.bytes / 16
-    exemptBytes = retention.bytes / 64
+    self.retention = retention
   }
 
-  /// Whether the request fits in the quota, along with all data that retention may not delete
-  /// (`journal.activeFootprint`) and the other uncommitted requests. An empty request is always admitted, and so is an
-  /// addition to a batch or pool that is smaller than `exemptBytes`.
+  /// Whether the request fits into 15/16 of the `StorageLimit`, along with all data that retention may not delete and
+  /// the other uncommitted requests. An empty request is always admitted, and so is an addition to a batch or pool that
+  /// is too small to be what filled the journal.
   ///
-  /// - Parameter heldBytes: the current size of the batch or pool that the request adds to.
-  func admits(_ request: Footprint, heldBytes: @autoclosure () -> Int) -> Bool {
-    request == .zero || (journal.activeFootprint + uncommitted + request).total <= maxBytes || heldBytes() < exemptBytes
+  /// - Parameters:
+  ///   - heldBytes: the current size of the batch, queue or pool that the request adds to.
+  ///   - isRetry: whether the tasks are dead letters. Those then do not count, because adding them frees their space.
+  func admits(_ request: Footprint, heldBytes: @autoclosure () -> Int, isRetry: Bool = false) -> Bool {
+    let limit = retention.limit.bytes
+    let kept = retention.protectedBytes + (isRetry ? 0 : journal.deadLetterBytes)
+    let needed = (journal.activeFootprint + uncommitted + request).total + kept
+    return request == .zero || needed <= limit - limit / 16 || heldBytes() < limit / 64
   }
 
   /// Counts an admitted request against the quota. Call `release` once the request is committed or has failed.
@@ -39,10 +40,15 @@ final class AdditionQuota {
 
   /// The error for a request that exceeds the quota. It reuses the code `full` of a full coordinator, which clients
   /// already retry. The `instance` field distinguishes the two errors.
-  static func refusal(instance: String, fix: String) -> Problem {
-    Problem(
+  func refusal(instance: String, fix: String) -> Problem {
+    let limit = retention.limit
+    let hasUnread = retention.protectedBytes > limit.bytes / 64
+    let unread = hasUnread ? ["Unread batches count too: read their results, or purge them"] : []
+    return Problem(
       status: 503, code: "full", title: "The storage limit is nearly reached; nothing was stored",
-      detail: "Running batches and pools, with the results that they will still write, would exceed 15/16 of --keep. "
-        + "Retry when tasks have finished, raise --keep, or \(fix).", instance: instance, retryAfter: 10)
+      detail: "Running batches and pools, with the results that they will still write, would exceed 15/16 of "
+        + "\(limit.name). Retry when tasks have finished, \(limit.remedy), or \(fix).",
+      instance: instance, retryAfter: 10
+    ).adding(retention.adviceOnQueues() + unread)
   }
 }

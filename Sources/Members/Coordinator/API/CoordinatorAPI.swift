@@ -227,8 +227,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       guard !isDraining else { throw .drainingPool }
       try endpoints.pools.addItems(name, exchange)
     case (.poolClose(let name), _): try endpoints.pools.close(name, exchange)
-    case (.queues, _), (.queue, _), (.queueTasks, _), (.queueResults, _), (.queueAck, _), (.queueErrors, _),
-      (.queueRetry, _), (.queueRetryable, _):
+    case (.queues, _), (.queue, _), (.queueTasks, _), (.queueResults, _), (.queueAck, _), (.queueCursors, _),
+      (.queueErrors, _), (.queueRetry, _), (.queueRetryable, _):
       try endpoints.queues.serve(exchange, route, isDraining: isDraining)
     case (.schedules, _): endpoints.schedules.list(exchange)
     case (.schedule, "PUT") where isDraining: throw .draining

@@ -32,6 +32,7 @@ extension CoordinatorRoute.Template: RouteTemplate {
     case .queueTasks: [Self.submission("POST", .addition), Operation("DELETE")]
     case .queueResults: Operation.reads(["after", "wait"])
     case .queueAck: [Operation("POST", takesBody: true)]
+    case .queueCursors: [Operation("DELETE", ["name"])]
     case .queueErrors: Operation.reads() + [Operation("DELETE", lists: filters)]
     case .queueRetry: [Operation("POST", lists: filters)]
     case .queueRetryable: Operation.reads(lists: filters)

@@ -14,7 +14,7 @@ extension CoordinatorRoute.Template {
       .queueRetryable, .problems, .schedules:
       .read
     case .batches, .batch, .task, .tasks, .close, .code, .retry, .poolItems, .poolClose, .queue, .queueTasks, .queueAck,
-      .queueErrors, .queueRetry, .schedule:
+      .queueCursors, .queueErrors, .queueRetry, .schedule:
       isSafe ? .read : .submit
     // A pool (a shared collection of input items) has no owner, so deleting one affects all users.
     case .pool, .nodeDrain, .keys, .takeover: isSafe ? .read : .operate

@@ -49,6 +49,7 @@ enum CoordinatorRoute: Equatable {
   case queueResults(String)
   /// Acknowledges the results that a consumer has processed.
   case queueAck(String)
+  case queueCursors(String)
   case queueErrors(String)
   case queueRetry(String)
   case queueRetryable(String)
@@ -102,6 +103,7 @@ enum CoordinatorRoute: Equatable {
     case (3, "queues") where parts[2] == "tasks": self = .queueTasks(parts[1])
     case (3, "queues") where parts[2] == "results": self = .queueResults(parts[1])
     case (3, "queues") where parts[2] == "ack": self = .queueAck(parts[1])
+    case (3, "queues") where parts[2] == "cursors": self = .queueCursors(parts[1])
     case (3, "queues") where parts[2] == "errors": self = .queueErrors(parts[1])
     case (3, "queues") where parts[2] == "retry": self = .queueRetry(parts[1])
     case (3, "queues") where parts[2] == "retryable": self = .queueRetryable(parts[1])
@@ -166,6 +168,7 @@ enum CoordinatorRoute: Equatable {
     case .queueTasks: .queueTasks
     case .queueResults: .queueResults
     case .queueAck: .queueAck
+    case .queueCursors: .queueCursors
     case .queueErrors: .queueErrors
     case .queueRetry: .queueRetry
     case .queueRetryable: .queueRetryable
@@ -191,7 +194,8 @@ enum CoordinatorRoute: Equatable {
   enum Template: Int, CaseIterable {
     case dashboard, asset, clusterEvents, problems, hosts, activity, report, code, retries, retryable
     case batches, batch, tasks, close, results, summary, errors, retry, events, task, pools, pool, poolItems, poolClose
-    case queues, queue, queueTasks, queueResults, queueAck, queueErrors, queueRetry, queueRetryable, schedules, schedule
+    case queues, queue, queueTasks, queueResults, queueAck, queueCursors, queueErrors, queueRetry, queueRetryable
+    case schedules, schedule
     case nodes, node, nodeDrain, keys, backup, takeover, taskTypes, status, metrics, alive, ready, openAPI, login
 
     var path: String {
@@ -225,6 +229,7 @@ enum CoordinatorRoute: Equatable {
       case .queueTasks: "/queues/{name}/tasks"
       case .queueResults: "/queues/{name}/results"
       case .queueAck: "/queues/{name}/ack"
+      case .queueCursors: "/queues/{name}/cursors"
       case .queueErrors: "/queues/{name}/errors"
       case .queueRetry: "/queues/{name}/retry"
       case .queueRetryable: "/queues/{name}/retryable"

@@ -36,7 +36,7 @@ struct Endpoints {
     let loop = service.loop
     let log = service.log
     let memoryBudget = RequestMemoryBudget(memory: memory)
-    let quota = AdditionQuota(journal: journal, retention: retention.policy)
+    let quota = AdditionQuota(journal: journal, retention: retention)
     let admission = TaskAddition.Admission(
       batchQuota: service.batchQuota, memoryBudget: memoryBudget, quota: quota, secrets: service.secrets)
     let taskRenderer = TaskRenderer(dispatcher: dispatcher, keeper: keeper, leases: service.leases, loop: loop)
@@ -48,7 +48,8 @@ struct Endpoints {
       registry: registry, queues: service.queues, journal: journal, controller: service.controller, renderer: renderer,
       taskRenderer: taskRenderer, log: log)
     results = ResultEndpoints(
-      dispatcher: dispatcher, uptime: service.uptime, keeper: keeper, fencing: fencing, renderer: renderer)
+      dispatcher: dispatcher, retention: retention, uptime: service.uptime, keeper: keeper, fencing: fencing,
+      renderer: renderer)
     submissions = SubmissionEndpoint(
       registry: registry, keys: keys, retries: service.retries, chooser: chooser, batchQuota: service.batchQuota,
       queues: service.queues, journal: journal, creator: service.creator, pools: service.pools,

@@ -111,8 +111,8 @@ final class PoolEndpoints {
   /// The error response while the journal cannot be written.
   fileprivate var failure: Problem? { journal.engine.failure.map { .noSpace($0) } }
 
-  /// Whether the storage limit is reached, even after deleting finished batches to free space.
-  fileprivate var isFull: Bool { !retention.freeSpace() }
+  /// The error response if the storage limit is reached, even after deleting finished batches to free space.
+  fileprivate var storageRefusal: Problem? { retention.freeSpace() ? nil : retention.refusal }
 
   /// Handles a reused idempotency key. An identical request gets the pool's status, and a different request is
   /// rejected.
@@ -157,14 +157,13 @@ private final class ItemAddition: SubmissionReceiver {
   private var footprint: Footprint { isReusable ? Footprint(stored: draft.footprint.stored) : draft.footprint }
 
   var rejection: Problem? {
-    if let failure = endpoint.failure { return failure }
-    if endpoint.isFull { return .full }
+    if let problem = endpoint.failure ?? endpoint.storageRefusal { return problem }
     if endpoint.pools[name]?.intake.isClosed == true { return .closedPool(name) }
     // Reject a `?reuse=` that conflicts with the pool's existing mode.
     if let problem = endpoint.pools.obstacle(to: use, of: name) { return problem }
     if draft.bytes > CoordinatorLimits.maxAdditionBytes { return .itemsTooLarge }
     guard endpoint.quota.admits(footprint, heldBytes: endpoint.pools.storedBytes(of: name)) else {
-      return .overQuota(pool: name, isReusable: isReusable)
+      return .overQuota(endpoint.quota, pool: name, isReusable: isReusable)
     }
     return endpoint.memoryBudget.isFull ? .requestMemoryExhausted : nil
   }
@@ -231,13 +230,13 @@ extension Problem {
         + "cancel that batch.")
   }
 
-  fileprivate static func overQuota(pool name: String, isReusable: Bool) -> Problem {
+  fileprivate static func overQuota(_ quota: AdditionQuota, pool name: String, isReusable: Bool) -> Problem {
     let cleanupAdvice =
       isReusable
       ? "delete this pool once its items are no longer needed (`ignareo pool \(name) drop`)"
       : "close this pool (`ignareo pool \(name) close`), which lets retention delete it and its batches once its "
         + "items are used"
-    return AdditionQuota.refusal(
+    return quota.refusal(
       instance: "/pools/\(name)", fix: "continue with a new pool and batch and \(cleanupAdvice)")
   }
 

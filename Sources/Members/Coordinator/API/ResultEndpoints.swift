@@ -13,15 +13,18 @@ import Net
 /// Guarded by: the loop's thread.
 final class ResultEndpoints {
   private let dispatcher: Dispatcher
+  private let retention: BatchRetention
   private let uptime: CumulativeUptime
   private let keeper: ResultKeeper
   private let fencing: Fencing
   private let renderer: BatchRenderer
 
   init(
-    dispatcher: Dispatcher, uptime: CumulativeUptime, keeper: ResultKeeper, fencing: Fencing, renderer: BatchRenderer
+    dispatcher: Dispatcher, retention: BatchRetention, uptime: CumulativeUptime, keeper: ResultKeeper, fencing: Fencing,
+    renderer: BatchRenderer
   ) {
     self.dispatcher = dispatcher
+    self.retention = retention
     self.uptime = uptime
     self.keeper = keeper
     self.fencing = fencing
@@ -58,8 +61,8 @@ final class ResultEndpoints {
   private func stream(_ batch: BatchRecord, _ options: ResultStream.Options, to exchange: HTTPExchange) -> ResultStream
   {
     ResultStream(
-      exchange, batch, options, dispatcher: dispatcher, uptime: uptime, keeper: keeper, fencing: fencing,
-      renderer: renderer)
+      exchange, batch, options, dispatcher: dispatcher, retention: retention, uptime: uptime, keeper: keeper,
+      fencing: fencing, renderer: renderer)
   }
 
   /// Responds with the number of results for each value of the field that `?by=` names (`status` by default).

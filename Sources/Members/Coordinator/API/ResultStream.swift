@@ -44,6 +44,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private let exchange: HTTPExchange
   private let batch: BatchRecord
   private let dispatcher: Dispatcher
+  private let retention: BatchRetention
   private let uptime: CumulativeUptime
   private let keeper: ResultKeeper
   private let fencing: Fencing
@@ -65,11 +66,13 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
 
   init(
     _ exchange: HTTPExchange, _ batch: BatchRecord, _ options: Options, dispatcher: Dispatcher,
-    uptime: CumulativeUptime, keeper: ResultKeeper, fencing: Fencing, renderer: BatchRenderer
+    retention: BatchRetention, uptime: CumulativeUptime, keeper: ResultKeeper, fencing: Fencing,
+    renderer: BatchRenderer
   ) {
     self.exchange = exchange
     self.batch = batch
     self.dispatcher = dispatcher
+    self.retention = retention
     self.uptime = uptime
     self.keeper = keeper
     self.fencing = fencing
@@ -260,9 +263,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
 
   /// Ends the response normally.
   private func finish() {
-    // Record for retention that a client has read the batch to its end.
     // A stream with a status filter does not count, because its client has not seen every result.
-    if batch.outcome != nil, selection.statuses == nil { batch.reads.reachedEnd = true }
+    if batch.outcome != nil, selection.statuses == nil { retention.recordRead(of: batch) }
     if endsWithSummary, batch.outcome != nil {
       var writer = JSONWriter()
       writer.object { $0.member("summary") { renderer.write(batch, into: &$0) } }

@@ -24,9 +24,9 @@ protocol AdditionTarget {
   var refusal: Problem? { get }
   /// The journal bytes that the target uses and that retention may not delete.
   var heldBytes: Int { get }
-  /// The error for a request that exceeds the storage quota.
-  var overQuota: Problem { get }
 
+  /// The error for a request that exceeds the storage quota.
+  func refusal(by quota: AdditionQuota) -> Problem
   /// Throws if the task is not valid for this target.
   func check(_ task: TaskSpec) throws(TaskSpecError)
   /// - Parameter completion: called once all the tasks are durable, or with an error if none was stored.
@@ -56,9 +56,10 @@ final class TaskAddition: SubmissionReceiver {
     let quota: AdditionQuota
     let secrets: SecretStore
 
-    func rejection(to request: Footprint, for target: some AdditionTarget) -> Problem? {
-      if let problem = target.refusal ?? batchQuota.rejection() { return problem }
-      return quota.admits(request, heldBytes: target.heldBytes) ? nil : target.overQuota
+    /// - Parameter isRetry: whether the tasks are the target's dead letters.
+    func rejection(to request: Footprint, for target: some AdditionTarget, isRetry: Bool = false) -> Problem? {
+      if let problem = batchQuota.rejection() ?? target.refusal { return problem }
+      return quota.admits(request, heldBytes: target.heldBytes, isRetry: isRetry) ? nil : target.refusal(by: quota)
     }
 
     /// Throws if the request brings secrets that differ from the target's, with which its tasks would be sent.

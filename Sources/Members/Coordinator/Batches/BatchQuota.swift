@@ -18,12 +18,12 @@ struct BatchQuota {
   /// The reason that the coordinator cannot accept more tasks, or nil if it can.
   func rejection() -> Problem? {
     if let failure = journal.engine.failure { return .noSpace(failure) }
-    return retention.freeSpace() ? nil : .full
+    return retention.freeSpace() ? nil : retention.refusal
   }
 
   /// Throws if storage is full, or if a caller below the `operate` role already has too many running batches.
   func admitBatch(of caller: Caller?) throws(Problem) {
-    guard retention.freeSpace() else { throw .full }
+    guard retention.freeSpace() else { throw retention.refusal }
     guard let caller, caller.role < .operate else { return }
     let runningCount = registry.running.count { $0.manifest.owner == caller.name }
     guard runningCount < CoordinatorLimits.maxBatchesPerToken else { throw .tooManyBatches(caller) }

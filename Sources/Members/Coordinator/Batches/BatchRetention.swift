@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import Loop
+import Net
 
 /// Applies the retention policy (`--keep`), which deletes ended batches by age and total size. `RetentionQueue` decides
 /// which. All `Int64` times are milliseconds of `uptime`.
@@ -8,12 +9,16 @@ import Loop
 /// Guarded by: the loop's thread.
 final class BatchRetention: BatchObserver {
   let policy: Retention
+  private(set) var limit: StorageLimit
+  /// Returns sentences that name what queues keep from retention, and how to free it. They have no final period.
+  var adviceOnQueues: () -> [String] = { [] }
   /// Deletes one pool whose items are all used up, to free space. Returns false if there is none.
   var dropUsedUpPool: () -> Bool = { false }
   /// Whether `dropUsedUpPool` would delete a pool.
   var hasUsedUpPool: () -> Bool = { false }
   private let registry: BatchRegistry
   private let keys: IdempotencyKeys
+  private let retries: RetryRegistry
   private let journal: Journal
   private let uptime: CumulativeUptime
   private let log: Log
@@ -24,24 +29,35 @@ final class BatchRetention: BatchObserver {
   private var pinned: Set<UUIDv7> = []
 
   init(
-    _ policy: Retention, registry: BatchRegistry, keys: IdempotencyKeys, journal: Journal, uptime: CumulativeUptime,
-    log: Log
+    _ policy: Retention, registry: BatchRegistry, keys: IdempotencyKeys, retries: RetryRegistry, journal: Journal,
+    uptime: CumulativeUptime, log: Log
   ) {
     self.policy = policy
     self.registry = registry
     self.keys = keys
+    self.retries = retries
     self.journal = journal
     self.uptime = uptime
     self.log = log
+    limit = StorageLimit(keepBytes: policy.bytes)
     queue = RetentionQueue(limit: policy.bytes, headroom: policy.capacity - policy.bytes)
   }
 
-  var usage: StorageUsage { StorageUsage(of: journal, limit: policy.bytes) }
+  var usage: StorageUsage {
+    StorageUsage(of: journal, limit: limit.bytes, unreadBytes: limit.isDisk ? queue.unreadBytes : 0)
+  }
+
+  /// The size of the unread batches that retention does not delete for the sake of new work.
+  var protectedBytes: Int { limit.isDisk ? queue.unreadBytes : queue.protectedBytes }
+
+  /// The error for new work while `freeSpace` returns false.
+  var refusal: Problem { Problem.full.adding(adviceOnQueues()) }
 
   // MARK: Batches
 
   func batchAdded(_ batch: AddedBatch) {
     if batch.segment != nil { pinned.insert(batch.id) }
+    for source in batch.retry?.sources ?? [] { queue.recordRead(of: source) }
     guard let endedAt = batch.endedAt else { return queue.recordSubmission(at: uptime.now) }
     uptime.advance(past: endedAt)
     // The choice of a batch to delete considers whether it ended after the latest submission of any batch. Submission
@@ -55,17 +71,31 @@ final class BatchRetention: BatchObserver {
 
   func batchRemoved(_ removal: inout BatchRemoval) {
     pinned.remove(removal.id)
+    queue.recordDeletion(of: removal.id)
     staleCount += 1
     guard staleCount > max(registry.count, CoordinatorLimits.minStaleIDsToCompact) else { return }
     queue.compact(keeping: registry.contains)
     staleCount = 0
   }
 
-  /// Treats a segment like any other batch from now on.
-  func unpin(_ id: UUIDv7) { if pinned.remove(id) != nil { recordEnd(of: id) } }
+  func isPinned(_ id: UUIDv7) -> Bool { pinned.contains(id) }
 
-  private func recordEnd(of id: UUIDv7) {
-    if !pinned.contains(id), let time = registry.endTime(of: id) { queue.recordEnd(of: id, at: time) }
+  /// Treats a segment like any other batch from now on.
+  ///
+  /// - Parameter isRead: whether its queue has released it.
+  func unpin(_ id: UUIDv7, isRead: Bool) { if pinned.remove(id) != nil { recordEnd(of: id, isRead: isRead) } }
+
+  /// Records that a client has read an ended batch to its end.
+  func recordRead(of batch: BatchRecord) {
+    batch.wasRead = true
+    queue.recordRead(of: batch.id)
+  }
+
+  private func recordEnd(of id: UUIDv7, isRead: Bool = false) {
+    guard !pinned.contains(id), let time = registry.endTime(of: id) else { return }
+    // A retried batch must not outlive its retries, which are the only record that it was retried.
+    let isRead = isRead || registry[id]?.wasRead == true || retries.hasRetries(id)
+    queue.recordEnd(of: id, at: time, unreadBytes: isRead ? nil : registry.storedBytes(of: id))
   }
 
   /// A batch's stored size, its readers, and whether its webhook is still pending. Nil if it has been deleted.
@@ -78,13 +108,20 @@ final class BatchRetention: BatchObserver {
 
   // MARK: Size
 
-  /// Deletes used-up pools and ended batches as needed, and returns whether another batch or result fits.
+  /// Updates `limit` after a measurement of the disk.
+  func resize(freeBytes: Int) {
+    let unwritten = journal.engine.pendingBytes + journal.writer.machine.queued.bytes
+    limit = StorageLimit(keepBytes: policy.bytes, journalBytes: journal.byteCount - unwritten, freeBytes: freeBytes)
+  }
+
+  /// Deletes used-up pools and ended batches as needed, and returns whether another batch or result fits `--keep`.
   func freeSpace() -> Bool {
     var dropped = 0
-    defer { logDropped(dropped, "the size limit of --keep was reached") }
-    while journal.byteCount > policy.bytes, dropped < CoordinatorLimits.maxDeletionsPerTurn {
+    defer { logDropped(dropped, "the size limit of \(limit.name) was reached") }
+    while journal.byteCount > limit.bytes, dropped < CoordinatorLimits.maxDeletionsPerTurn {
       guard !dropUsedUpPool() else { continue }
-      switch decide(bytes: journal.byteCount) {
+      let read = limit.isDisk ? queue.oldestRead(usage(of:)) : nil
+      switch read.map(RetentionQueue.Decision.delete) ?? decide(bytes: journal.byteCount) {
       case .fits: return true
       case .full: return false
       case .delete(let id): registry.remove(id)
@@ -103,12 +140,8 @@ final class BatchRetention: BatchObserver {
     decide(bytes: journal.byteCount + bytes) == .full && !hasUsedUpPool()
   }
 
-  /// Decides what to do at this journal size. Dead letters (the failed tasks of queues) count toward the limit when
-  /// deleting ended batches, but never cause the journal to be reported as full.
   private func decide(bytes: Int) -> RetentionQueue.Decision {
-    let decision = queue.decide(bytes: bytes, at: uptime.now, usage(of:))
-    guard decision == .full else { return decision }
-    return queue.decide(bytes: bytes - journal.deadLetters.total.stored, at: uptime.now, usage(of:))
+    queue.decide(bytes: bytes, deadLetterBytes: journal.deadLetterBytes, at: uptime.now, usage(of:))
   }
 
   // MARK: Age
@@ -119,14 +152,14 @@ final class BatchRetention: BatchObserver {
   @discardableResult func deleteExpired() -> Bool {
     let limit = CoordinatorLimits.maxDeletionsPerTurn
     let now = uptime.now
-    let oldestEnd = now - policy.age.inNanoseconds / 1_000_000
+    let oldestEnd = now - policy.ageInMilliseconds
     let expired = queue.takeExpired(before: oldestEnd, count: limit, at: now, usage(of:))
     for id in expired { registry.remove(id) }
     logDropped(expired.count, "they are older than --keep allows")
     return expired.count + keys.deleteExpired(upTo: limit - expired.count, oldestEnd: oldestEnd) == limit
   }
 
-  private func logDropped(_ count: Int, _ reason: String) {
-    if count > 0 { log.info("batches_dropped", ["batches": "\(count)", "why": reason]) }
+  private func logDropped(_ count: Int, _ reason: @autoclosure () -> String) {
+    if count > 0 { log.info("batches_dropped", ["batches": "\(count)", "why": reason()]) }
   }
 }

@@ -1,3 +1,4 @@
+import Clockwork
 import Flags
 
 /// The retention policy (`--keep`). Ended batches are deleted when they are too old, or when the total size is too
@@ -26,6 +27,8 @@ package struct Retention: Sendable, Equatable {
 
   static let forever = Retention(age: .seconds(36_500 * 86_400), bytes: 1 << 60)
 
+  var ageInMilliseconds: Int64 { age.inNanoseconds / 1_000_000 }
+
   /// How often to check for expired batches. It is at most `age`, so that a retention of a few seconds is enforced
   /// promptly.
   var interval: Duration { min(CoordinatorLimits.retentionInterval, age) }
@@ -37,20 +40,25 @@ package struct Retention: Sendable, Equatable {
 
   /// Parses an age such as `7d`, a size such as `20GiB`, or both separated by a comma.
   init(_ text: String) throws(UsageError) {
-    self = .standard
+    var ages: [Duration] = []
+    var sizes: [Int] = []
     for word in text.split(separator: ",", omittingEmptySubsequences: false) {
       let digits = word.prefix { $0.isASCII && $0.isNumber }
       let unit = String(word[digits.endIndex...])
       guard let number = Int(digits), number > 0, number <= 1 << 20 else { throw Self.usageError(text) }
-      // If there are several ages or several sizes, the last one wins, for compatibility with the first release.
       if let seconds = Self.secondsPerUnit[unit] {
-        age = .seconds(number * seconds)
+        ages.append(.seconds(number * seconds))
       } else if let size = Self.bytesPerUnit[unit] {
-        bytes = number * size
+        sizes.append(number * size)
       } else {
         throw Self.usageError(text)
       }
     }
+    guard ages.count <= 1, sizes.count <= 1 else {
+      throw UsageError(
+        "--keep '\(text)': expected at most one age and one size; 500m is 500 minutes, and 500MB is a size")
+    }
+    self.init(age: ages.first ?? Self.standard.age, bytes: sizes.first ?? Self.standard.bytes)
   }
 
   private static func usageError(_ text: String) -> UsageError {

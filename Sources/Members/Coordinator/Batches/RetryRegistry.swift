@@ -62,6 +62,8 @@ final class RetryRegistry: BatchObserver {
     }
   }
 
+  func hasRetries(_ source: UUIDv7) -> Bool { entries[source] != nil }
+
   /// Returns the retries of `source` that apply to the client `owner`.
   ///
   /// A retry made by the retry endpoint applies to every client, because the endpoint checked the caller's permission.

@@ -35,6 +35,8 @@ extension DurableEngine {
     var truncations = 0
     /// Changes with each truncation, so that the completion of an earlier write does not mark newer bytes as durable.
     var generation: UInt64
+    /// The number of callers that let the log use the disk's reserve.
+    var reserveGrants = 0
 
     init(_ log: LogID, bytes: Int = 0, generation: UInt64) {
       self.log = log
@@ -45,5 +47,7 @@ extension DurableEngine {
 
     var end: Int { bytes.end }
     var isDurable: Bool { durableEnd == end }
+    /// A batch's end always may, because it is small and makes the batch deletable.
+    var mayUseReserve: Bool { reserveGrants > 0 || log.kind == .ended }
   }
 }

@@ -24,6 +24,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     var isCommitting = false
     /// Why the lane's last commit failed; nil if it succeeded.
     var failure: JournalFailure?
+    /// Whether the commit in progress omits the logs that wait for a retry, so that its success proves nothing.
+    var isPartial = false
   }
 
   private let loop: EventLoop
@@ -44,7 +46,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   /// commit that finishes for an older generation is ignored.
   private var lastGeneration: UInt64 = 0
   private var isCommitScheduled = false
-  /// Set while the engine waits to retry a failed commit. No commit is scheduled during that time.
+  /// Set while the engine waits to retry a failed commit. Meanwhile, only the reserve of a full disk is written.
   private var retryTimer: LoopTimer?
   /// The completion handler of `close`, until it is called.
   private var closeCompletion: (() -> Void)?
@@ -130,16 +132,28 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     scheduleCommit()
   }
 
+  func grantReserve(to log: LogID) {
+    guard let tail = tails[log] else { return }
+    tail.reserveGrants += 1
+    if failure == .full { scheduleCommit() }
+  }
+
+  func revokeReserve(from log: LogID) {
+    // A log that was evicted and adopted again has lost its grants.
+    if let tail = tails[log], tail.reserveGrants > 0 { tail.reserveGrants -= 1 }
+  }
+
   private var isCommitting: Bool { lanes.contains { $0.isCommitting } }
+  private var mayCommit: Bool { retryTimer == nil || failure == .full }
 
   /// Schedules a commit for the end of this event loop iteration, so that all of the iteration's appends share one
   /// group.
   private func scheduleCommit() {
-    guard !isCommitScheduled, retryTimer == nil, lanes.contains(where: { !$0.isCommitting }) else { return }
+    guard !isCommitScheduled, mayCommit, lanes.contains(where: { !$0.isCommitting }) else { return }
     isCommitScheduled = true
     loop.execute { [self] in
       isCommitScheduled = false
-      if retryTimer == nil { commit() }
+      if mayCommit { commit() }
     }
   }
 
@@ -150,14 +164,16 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   }
 
   private func commit(_ kind: CommitLane) {
-    let group = takeGroup(of: kind)
+    let isPartial = retryTimer != nil
+    let group = takeGroup(of: kind, needingReserve: isPartial)
     guard !group.isEmpty else {
       // The log that failed to write may have been dropped since. Nothing is left to retry, so clear the failure and
       // let the next write test the disk.
-      lanes[kind.rawValue].failure = nil
+      if !isPartial { lanes[kind.rawValue].failure = nil }
       return
     }
     lanes[kind.rawValue].isCommitting = true
+    lanes[kind.rawValue].isPartial = isPartial
     let start = MonotonicClock.now
     store.commit(group, in: kind) { [self] failures in
       commitTimes.record(MonotonicClock.now - start)
@@ -166,7 +182,9 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   }
 
   /// Dequeues the next logs that belong in this lane, in order, and returns their writes.
-  private func takeGroup(of kind: CommitLane) -> [JournalWrite] {
+  ///
+  /// - Parameter needingReserve: whether to take only the logs that may use the disk's reserve.
+  private func takeGroup(of kind: CommitLane, needingReserve: Bool) -> [JournalWrite] {
     var writes: [JournalWrite] = []
     var bytes = 0
     var remaining: [Tail] = []
@@ -178,7 +196,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
         tail.commitState = .idle
         continue
       }
-      guard belongsInLane, bytes < store.groupBytes else {
+      guard belongsInLane, bytes < store.groupBytes, tail.mayUseReserve || !needingReserve else {
         remaining.append(tail)
         continue
       }
@@ -187,7 +205,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
       // Large writes bypass the page cache once the log has grown a long way since its file was last read.
       let write = JournalWrite(
         log: tail.log, generation: tail.generation, offset: tail.durableEnd, parts: parts,
-        isCached: kind == .quick || tail.durableEnd - tail.lengthAtFileRead < JournalLimits.cachedBytes)
+        isCached: kind == .quick || tail.durableEnd - tail.lengthAtFileRead < JournalLimits.cachedBytes,
+        mayUseReserve: tail.mayUseReserve)
       bytes += write.byteCount
       tail.commitState = .committing(kind)
       writes.append(write)
@@ -212,14 +231,14 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
       enqueue(tail)
     }
     let failure = failures.lazy.compactMap { $0 }.first
-    lanes[kind.rawValue].failure = failure
+    if failure != nil || !lanes[kind.rawValue].isPartial { lanes[kind.rawValue].failure = failure }
     if failure != nil, !isClosed { retryTimer = retryTimer ?? scheduleRetry() }
     // The disk can write what arrived during this commit while the waiters are served.
-    if retryTimer == nil, failure == nil { commit(kind) }
+    if mayCommit, failure == nil { commit(kind) }
     // Notify the waiters before the failure handler, because it rolls back every request that is not yet known to be
     // durable.
     for waiter in ready { waiter.then() }
-    if retryTimer == nil, failure == nil { commit() } else { updateFailure() }
+    if mayCommit, failure == nil { commit() } else { updateFailure() }
     finishClosing()
   }
 
@@ -320,6 +339,10 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   }
 
   func save(uptime: Int64) { store.save(uptime: uptime) }
+
+  func measureFreeBytes(_ then: @escaping (Int?) -> Void) {
+    reader.run(on: loop, { [directory] in DiskSpace(at: directory.path)?.freeBytes }, then: then)
+  }
 
   func read<Found: Sendable>(
     _ log: LogID, _ ranges: [Range<Int>], transform: @escaping @Sendable (LogRanges) -> Found,

@@ -17,9 +17,9 @@ final class Journal {
   let writer: JournalWriter
   /// The storage of unfinished batches and of pools, which counts toward the coordinator's storage quota.
   let ledger = StorageLedger()
-  /// The storage of the pools that hold dead letters (copies of the failed tasks of queues), which counts toward no
-  /// quota.
-  let deadLetters = StorageLedger()
+  /// The size of the dead letters (copies of the failed tasks of queues) that retention cannot free. `DeadLetterStore`
+  /// updates it.
+  var deadLetterBytes = 0
   /// The directories of batches and pools that could not be read at startup.
   var unreadablePaths: [String] = []
   private var batches: [UUIDv7: BatchJournal] = [:]
@@ -56,10 +56,10 @@ final class Journal {
     return register(PoolJournal(id, engine, offsets: recovery.itemIndex), recovery.manifest)
   }
 
-  /// Starts tracking a pool, and charges its storage to the ledger for its kind.
+  /// Starts tracking a pool, and charges its storage to `ledger` unless it holds dead letters.
   private func register(_ pool: PoolJournal, _ manifest: PoolManifest?) -> PoolJournal {
     pools[pool.id] = pool
-    (manifest?.holdsDeadLetters == true ? deadLetters : ledger).add(pool.account)
+    if manifest?.holdsDeadLetters != true { ledger.add(pool.account) }
     return pool
   }
 
@@ -121,6 +121,18 @@ final class Journal {
       indexedTasks -= indexed.remove(at: position).taskCount
     }
   }
+
+  /// Lets these batches write to the disk's reserve, for an operation that leads to free space.
+  ///
+  /// - Returns: a function that ends the permission.
+  @discardableResult func grantReserve(to batches: [BatchRecord]) -> () -> Void {
+    let logs = batches.flatMap { [$0.journal.tasks, $0.journal.results] }
+    for log in logs { engine.grantReserve(to: log) }
+    return { [engine] in for log in logs { engine.revokeReserve(from: log) } }
+  }
+
+  /// The reason that not even the disk's reserve can be written, or nil.
+  var reserveFailure: JournalFailure? { engine.failure == .full ? nil : engine.failure }
 
   // MARK: Evicted batches
 

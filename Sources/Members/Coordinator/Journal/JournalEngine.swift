@@ -68,6 +68,11 @@ protocol JournalEngine: AnyObject {
   func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void)
   /// Saves the total time in milliseconds that coordinators have been running on this journal.
   func save(uptime: Int64)
+  /// Lets the log use the disk's reserve, until `revokeReserve` has been called as often or the log is deleted.
+  func grantReserve(to log: LogID)
+  func revokeReserve(from log: LogID)
+  /// Measures the free space of the disk that holds the logs. `then` receives nil if that is unknown.
+  func measureFreeBytes(_ then: @escaping (Int?) -> Void)
 }
 
 /// Returns the bytes of the range at the given index in a read's list of ranges. The bytes are fewer than requested
@@ -91,6 +96,9 @@ extension JournalEngine {
 extension JournalEngine {
   var commitTimes: DurationHistogram { DurationHistogram() }
   func hasFailedToDrop(_ batch: UUIDv7) -> Bool { false }
+  func grantReserve(to log: LogID) {}
+  func revokeReserve(from log: LogID) {}
+  func measureFreeBytes(_ then: @escaping (Int?) -> Void) { then(nil) }
   func drop(_ batch: UUIDv7, _ then: @escaping () -> Void) { drop(batch, leavesTombstone: false, then) }
 }
 

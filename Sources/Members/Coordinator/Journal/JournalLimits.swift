@@ -17,8 +17,10 @@ enum JournalLimits {
   static let submissionBytes = 16 << 20
   /// The maximum uncommitted bytes of results before dispatch pauses.
   static let maxPendingResultBytes = 64 << 20
-  /// The minimum free disk space. Running batches pause before the disk is completely full.
+  /// The reserve of free disk space. Running batches pause here, and only writes that lead to deletions may use it.
   static let minFreeDiskBytes = 16 << 20
+  /// The part of the reserve that no log may use, because deletions write a little too.
+  static let minFreeReserveBytes = 256 << 10
   /// The interval between retries of a failed commit.
   static let retryInterval: Duration = .milliseconds(500)
   /// The interval between disk health checks. They run even while nothing is written, so that the coordinator can

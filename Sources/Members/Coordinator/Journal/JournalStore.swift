@@ -52,6 +52,17 @@ struct JournalWrite: Sendable {
   let parts: [ArraySlice<UInt8>]
   /// False if the bytes are unlikely to be read soon, so that the page cache need not keep them.
   var isCached = true
+  /// Whether the write may use the disk's reserve (`JournalLimits.minFreeDiskBytes`).
+  var mayUseReserve = false
 
   var byteCount: Int { parts.reduce(0) { $0 + $1.count } }
+}
+
+extension [JournalWrite] {
+  /// For each write, whether a disk with this much free space accepts it.
+  func fit(into freeBytes: Int) -> [Bool] {
+    if freeBytes > reduce(JournalLimits.minFreeDiskBytes, { $0 + $1.byteCount }) { return map { _ in true } }
+    let needed = filter(\.mayUseReserve).reduce(JournalLimits.minFreeReserveBytes) { $0 + $1.byteCount }
+    return map { $0.mayUseReserve && freeBytes > needed }
+  }
 }

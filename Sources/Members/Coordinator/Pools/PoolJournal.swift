@@ -28,6 +28,9 @@ final class PoolJournal: LogIndex {
 
   var byteCount: Int { engine.end(of: itemLog) + engine.end(of: LogID(id, .uses)) }
 
+  /// Lets the pool use the disk's reserve for as long as it exists.
+  func grantReserve() { for kind in [LogID.Kind.items, .uses] { engine.grantReserve(to: LogID(id, kind)) } }
+
   func appended(_ chunk: LogChunk, at offset: Int) {
     offsets.addSamples(chunk, at: offset)
     account.footprint.stored += chunk.bytes.count

@@ -20,8 +20,7 @@ extension PoolRegistry {
     for pool in byName.values {
       pool.usedUpSince = isUsedUp(pool) ? pool.usedUpSince ?? now : nil
     }
-    let age = retention.policy.age.inNanoseconds / 1_000_000
-    while dropUsedUp(since: now - age) {}
+    while dropUsedUp(since: now - retention.policy.ageInMilliseconds) {}
   }
 
   /// Deletes the oldest pool that is used up. If `time` is given, the pool must have been used up since before then.

@@ -87,19 +87,19 @@ final class ProblemWatch {
     }
     let usage = retention.usage
     wasFull = retention.refusesBatches()
-    if wasFull {
-      problems.append(
-        ClusterProblem(
-          .storageFull, .error, of: .cluster,
-          message: "new batches are refused, because running or unread batches and pools use all of --keep. Read or "
-            + "cancel a batch, drop an unused pool, or raise --keep", fields: usage.write))
-    } else if usage.isFillingUp {
-      problems.append(
-        ClusterProblem(
-          .storage, .warning, of: .cluster,
-          message: "running batches and pools use \(Int(usage.runningShare * 100))% of --keep. Close long-lived ones, "
-            + "or raise --keep", fields: usage.write))
-    }
+    guard wasFull || usage.isFillingUp else { return problems }
+    let limit = retention.limit
+    let advice = retention.adviceOnQueues()
+    let message =
+      wasFull
+      ? "new batches are refused, because running or unread batches and pools use all of --keep. Read or cancel a "
+        + "batch, drop an unused pool, or raise --keep"
+      : "\(limit.isDisk ? "running or unread" : "running") batches and pools use "
+        + "\(Int(min(1, usage.runningShare) * 100))% of \(limit.name). Close long-lived ones, or \(limit.remedy)"
+    problems.append(
+      ClusterProblem(
+        wasFull ? .storageFull : .storage, wasFull ? .error : .warning, of: .cluster,
+        message: message.adding(advice), fields: usage.write))
     return problems
   }
 

@@ -11,8 +11,6 @@ struct QueueProblems {
   /// case.
   private enum Shortage: String { case unacknowledged, unfinished, segments, storage }
 
-  /// The fraction of the dead letter limit at which a warning is shown.
-  private static let deadLetterWarningShare = 0.8
   /// How long the warning stays after dead letters were dropped.
   private static let dropWarningDuration = Duration.seconds(3_600)
 
@@ -29,16 +27,14 @@ struct QueueProblems {
   func all(at now: Instant) -> [ClusterProblem] {
     guard !queues.all.isEmpty else { return [] }
     let isStorageFull = retention.isFull()
-    let usage = queues.deadLetters.retention.usage
+    let advice = retention.adviceOnQueues()
     var problems: [ClusterProblem] = []
     for queue in queues.all {
       let subject = ClusterProblem.Subject.queue(queue.name, segment: queue.chain.segments.last?.id)
       if let shortage = shortage(of: queue, at: now) ?? (isStorageFull ? .storage : nil) {
-        problems.append(queueFullProblem(queue, subject, shortage))
+        problems.append(queueFullProblem(queue, subject, shortage, storageAdvice: advice))
       }
-      // `usage` names the queue that would lose dead letters first, and how full the limit is.
-      let share = usage?.queue == queue.membership.queue ? usage?.share : nil
-      if let loss = deadLetterProblem(of: queue, subject, share: share ?? 0, at: now) { problems.append(loss) }
+      if let loss = deadLetterProblem(of: queue, subject, at: now) { problems.append(loss) }
       if let failed = failedTaskProblem(of: queue, subject) { problems.append(failed) }
     }
     return problems
@@ -46,7 +42,6 @@ struct QueueProblems {
 
   /// Returns why the queue rejects new tasks, or nil if it has no reason of its own to do so.
   private func shortage(of queue: QueueRecord, at now: Instant) -> Shortage? {
-    // The queue retains results until a consumer acknowledges them, and has exceeded its size limit for them.
     if queue.exceedsShare {
       // `unfinishedExceedLimit` means that the unfinished segments alone exceed the limit, so acknowledging results
       // cannot help.
@@ -57,27 +52,31 @@ struct QueueProblems {
     return quota.admits(queue.backpressure.expectedRequest(at: now), heldBytes: queue.heldBytes) ? nil : .storage
   }
 
-  private func queueFullProblem(_ queue: QueueRecord, _ subject: ClusterProblem.Subject, _ shortage: Shortage)
-    -> ClusterProblem
-  {
+  private func queueFullProblem(
+    _ queue: QueueRecord, _ subject: ClusterProblem.Subject, _ shortage: Shortage, storageAdvice: [String]
+  ) -> ClusterProblem {
     var problem = ClusterProblem(
       .queueFull, .warning, of: subject, key: queue.membership.queue,
-      message: "queue \(queue.name) refuses additions: \(Self.explain(shortage, of: queue))"
+      message: "queue \(queue.name) refuses additions: \(Self.explain(shortage, of: queue, storageAdvice))"
     ) { $0.member("cause", shortage.rawValue) }
     problem.progressAt = queue.backpressure.acceptedAt
     return problem
   }
 
-  private static func explain(_ shortage: Shortage, of queue: QueueRecord) -> String {
-    switch shortage {
+  private static func explain(_ shortage: Shortage, of queue: QueueRecord, _ storageAdvice: [String]) -> String {
+    let limit = queue.storageLimit
+    return switch shortage {
     case .unacknowledged:
-      "its unacknowledged results exceed a quarter of --keep. Restart its consumer, or raise --keep"
+      "its unacknowledged results exceed a quarter of \(limit.name). Restart its consumer, or \(limit.remedy)"
+        .adding(QueueAdvice.onSlowestCursor(of: queue))
     case .unfinished:
-      "its unfinished segments exceed a quarter of --keep. Let their tasks finish, or raise --keep; "
+      "its unfinished segments exceed a quarter of \(limit.name). Let their tasks finish, or \(limit.remedy); "
         + QueueProblem.oldestSegmentHint(of: queue)
     case .segments:
       "too many of its segments still have tasks. Let them finish; \(QueueProblem.oldestSegmentHint(of: queue))"
-    case .storage: "running batches, pools and queues fill the storage. Let some finish or cancel them, or raise --keep"
+    case .storage:
+      "running or unread batches, pools and queues fill the storage. Let some finish or cancel them, or \(limit.remedy)"
+        .adding(storageAdvice)
     }
   }
 
@@ -90,21 +89,18 @@ struct QueueProblems {
         + "the causes; retry or discard them")
   }
 
-  /// - Parameter share: the used fraction of the limit on all queues' dead letters if this queue would be the first to
-  ///   lose some, and otherwise 0.
-  private func deadLetterProblem(
-    of queue: QueueRecord, _ subject: ClusterProblem.Subject, share: Double, at now: Instant
-  )
+  private func deadLetterProblem(of queue: QueueRecord, _ subject: ClusterProblem.Subject, at now: Instant)
     -> ClusterProblem?
   {
     let hasDropped = queue.deadLetters.droppedAt.map { now - $0 < Self.dropWarningDuration } ?? false
-    guard hasDropped || share >= Self.deadLetterWarningShare else { return nil }
+    let expiring = queues.deadLetters.expiringSoon(in: queue.membership.queue)
+    guard hasDropped || expiring > 0 else { return nil }
     let name = queue.name
     let dropped = queue.deadLetters.dropped
     let finding =
       hasDropped
       ? "queue \(name) has dropped dead letters within the last hour, \(dropped.grouped) since the coordinator started"
-      : "queue \(name) will soon drop dead letters: they use \(Int(min(1, share) * 100))% of their bound"
+      : "queue \(name) will soon drop \(expiring.counted("dead letter")) in the last fifth of the age in --keep"
     return ClusterProblem(
       .deadLetters, .warning, of: subject, key: queue.membership.queue,
       message: "\(finding). Retry or discard dead letters sooner, or raise --keep"

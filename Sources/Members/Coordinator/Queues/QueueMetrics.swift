@@ -29,8 +29,8 @@ struct QueueMetrics {
       for queue in sortedQueues { $0.sample(queue.longestWait.inSeconds, ["queue": queue.name]) }
       if sortedQueues.isEmpty { $0.sample(0, [:]) }
     }
-    metrics.gauge("ignareo_queue_unacknowledged_bytes", "Size of the segments that a queue holds for its consumer.") {
-      sample(\.unacknowledgedBytes, into: &$0)
+    metrics.gauge("ignareo_queue_unacknowledged_bytes", "Size of the segments that a queue holds for its consumers.") {
+      sample({ $0.unacknowledgedBytes ?? 0 }, into: &$0)
     }
     metrics.counter("ignareo_queue_refusals_total", "Additions that were refused for lack of space or segments.") {
       sample(\.backpressure.refusals, into: &$0)

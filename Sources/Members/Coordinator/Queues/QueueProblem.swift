@@ -30,6 +30,12 @@ enum QueueProblem {
     status: 409, code: "too_many_queues", title: "Too many queues",
     detail: "A coordinator has at most \(CoordinatorLimits.maxQueues) queues; drop an unused one.")
 
+  static func missingCursor(of name: String) -> Problem {
+    Problem(
+      status: 404, code: "no_cursor", title: "No such cursor",
+      detail: "`ignareo queue \(name)` lists the names of its cursors.", instance: "/queues/\(name)")
+  }
+
   static let retryInProgress = Problem(
     status: 409, code: "retry_in_progress", title: "Another request is retrying or discarding these dead letters",
     detail: "Nothing was changed. Repeat this request when the other one has ended.", retryAfter: 1)
@@ -53,16 +59,18 @@ enum QueueProblem {
   }
 
   static func unacknowledged(_ queue: QueueRecord) -> Problem {
-    backpressure(
+    let limit = queue.storageLimit
+    return backpressure(
       queue, "The queue has used its share of the storage",
-      "Its unacknowledged segments exceed a quarter of --keep. Retry when a consumer has acknowledged them "
-        + "(`ignareo queue \(queue.name) results --cursor FILE`), or raise --keep. A segment is freed only once all "
-        + "its tasks have ended; \(oldestSegmentHint(of: queue)). \(delayedTasksHint)", retryAfter: 1)
+      "Its unacknowledged segments exceed a quarter of \(limit.name). Retry when a consumer has acknowledged them "
+        + "(`ignareo queue \(queue.name) results --cursor FILE`), or \(limit.remedy). A segment is freed only once all "
+        + "its tasks have ended; \(oldestSegmentHint(of: queue)). \(delayedTasksHint)", retryAfter: 1
+    ).adding(QueueAdvice.onSlowestCursor(of: queue))
   }
 
-  static func overQuota(_ queue: QueueRecord) -> Problem {
-    let acknowledge = queue.chain.holdsResults ? "acknowledge this queue's results, and " : ""
-    return AdditionQuota.refusal(
+  static func overQuota(_ queue: QueueRecord, _ quota: AdditionQuota) -> Problem {
+    let acknowledge = queue.unacknowledgedBytes == nil ? "" : "acknowledge this queue's results, and "
+    return quota.refusal(
       instance: "/queues/\(queue.name)",
       fix: "\(acknowledge)wait up to ten minutes for its last closed segment to expire")
   }
@@ -84,8 +92,16 @@ enum QueueProblem {
       instance: "/queues/\(queue.name)", retryAfter: retryAfter)
   }
 
-  /// The error for a consumer's cursor (its position in the queue's results) that is invalid or has expired.
+  /// The error for a consumer's cursor (its position in the queue's results) that is invalid, has expired, or
+  /// cannot be stored.
   static func cursor(_ error: QueueChain.CursorError, of queue: QueueRecord) -> Problem {
+    guard error != .tooMany else {
+      return Problem(
+        status: 409, code: "too_many_cursors", title: "The queue has too many cursors",
+        detail: "It keeps results for at most \(NamedCursor.maxPerQueue). `ignareo queue \(queue.name)` lists them, "
+          + "and `ignareo queue \(queue.name) forget CURSOR` gives up the unread results of one.",
+        instance: "/queues/\(queue.name)")
+    }
     let oldest = queue.chain.oldestCursor.text
     var problem = Problem(
       status: 410, code: "cursor_gone", title: "The cursor does not belong to this queue",
@@ -96,9 +112,10 @@ enum QueueProblem {
     // The error above is for an invalid cursor. An expired one gets its own text, and a cursor that skips the gap.
     guard case .expired(let resume) = error else { return problem }
     problem.title = "A segment after the cursor was deleted"
-    let fix = queue.chain.holdsResults ? "let only one consumer acknowledge" : "a queue with hold keeps them"
+    let age = queue.chain.holdsResults ? "" : ", until they are older than --keep allows"
     problem.detail =
-      "Its unread results are lost; \(fix). "
+      "Its unread results are lost. A queue keeps results for each cursor that is acknowledged under a name of its "
+      + "own\(age). "
       + "The cursor \(resume.text) continues after the gap, and \(oldest) starts at the oldest result that is kept."
     problem.extensions.append(("resume_cursor", resume.text))
     return problem

@@ -18,8 +18,8 @@ protocol QueueConsumer: AnyObject {
 /// segment is too large or too old, a rotation replaces it in three steps: create a new segment, copy the queue's
 /// configuration to it (the handover), and close the old segment.
 ///
-/// Failed tasks are copied to separate logs as dead letters. A queue with the `hold` option retains results until a
-/// consumer acknowledges them. Dropping a queue deletes it.
+/// Failed tasks are copied to separate logs as dead letters. A queue retains results until each of its cursors has
+/// acknowledged them. Dropping a queue deletes it.
 ///
 /// This class drives the `QueueChain` state machine: it reports the segments' progress to the chain, and rotates and
 /// deletes segments as the chain decides.
@@ -59,6 +59,9 @@ final class QueueRecord: BatchFollower {
   private var heads = PerKind<BatchRecord?> { _ in nil }
   /// The requests that wait for a rotation to finish.
   private let rotationWaiters: WaitList
+  private let cursorWriter: CursorWriter
+  /// False until the stored cursors are known. No segment is released meanwhile.
+  private var hasCursors = false
   private var consumers: [ObjectIdentifier: any QueueConsumer] = [:]
 
   init(
@@ -80,7 +83,9 @@ final class QueueRecord: BatchFollower {
     idempotencyKeys = QueueKeys(registry, on: loop)
     rotationWaiters = WaitList(on: loop)
     deadLetters = DeadLetters(of: membership.queue, idempotencyKeys, store, copier, on: loop)
-    let limits = QueueChain.Limits(keepBytes: retention.policy.bytes)
+    cursorWriter = CursorWriter(controller, journal, on: loop)
+    let limits = QueueChain.Limits(
+      storageBytes: retention.limit.bytes, maxUnreadAge: retention.policy.ageInMilliseconds)
     chain = QueueChain(
       id: membership.queue, holdsResults: membership.holdsResults, limits: limits,
       generation: .random(in: 0...UInt32.max))
@@ -114,7 +119,8 @@ final class QueueRecord: BatchFollower {
     chain.unfinished.reduce(0) { $0 + (chain[$1].flatMap { registry[$0.id] }?.journal.account.footprint.stored ?? 0) }
   }
   var deadLetterCount: Int { deadLetters.count(in: chain) }
-  /// Whether the queue retains results until a consumer acknowledges them, and has exceeded its size limit for them.
+  var storageLimit: StorageLimit { retention.limit }
+  /// Whether the queue has the option `hold`, and has exceeded its size limit for unacknowledged results.
   var exceedsShare: Bool { chain.holdsResults && chain.exceedsUnacknowledgedLimit(unfinishedBytes: unfinishedBytes) }
 
   /// Whether new tasks need a new segment, but none can be created because too many are unfinished.
@@ -123,9 +129,11 @@ final class QueueRecord: BatchFollower {
     return SegmentKind.allCases.contains { rotationState.step(for: $0) == .refuse }
   }
   /// The bytes of this queue that retention may not delete.
-  var heldBytes: Int { unfinishedBytes + chain.finished.pinnedBytes }
-  /// The size of the segments that no consumer has acknowledged. Always 0 for a queue without the `hold` option.
-  var unacknowledgedBytes: Int { chain.holdsResults ? chain.finished.unacknowledgedBytes + unfinishedBytes : 0 }
+  var heldBytes: Int { unfinishedBytes + chain.finished.pinnedBytes + deadLetters.bytes }
+  /// The size of the segments that are kept for consumers. Nil if the queue keeps none.
+  var unacknowledgedBytes: Int? {
+    chain.holdsResults || !chain.cursors.isEmpty ? chain.finished.unacknowledgedBytes + unfinishedBytes : nil
+  }
   /// How long the queue's oldest task has waited for its first attempt.
   var longestWait: Duration { unfinished.map(dispatcher.longestWait).max() ?? .zero }
 
@@ -189,7 +197,8 @@ final class QueueRecord: BatchFollower {
     unfollow(id)
     chain.publish(number, results: summary.results)
     let end = QueueChain.End(
-      counts: summary.counts, isCancelled: summary.isCancelled, bytes: registry.storedBytes(of: id))
+      counts: summary.counts, isCancelled: summary.isCancelled, bytes: registry.storedBytes(of: id),
+      at: registry.endTime(of: id) ?? uptime.now)
     chain.finish(number, end)
     updateHeads()
     updateAccount()
@@ -206,7 +215,7 @@ final class QueueRecord: BatchFollower {
   func detachSegment(_ number: Int) {
     guard let id = chain[number]?.id else { return }
     unfollow(id)
-    retention.unpin(id)
+    retention.unpin(id, isRead: false)
     remove(number)
   }
 
@@ -216,6 +225,8 @@ final class QueueRecord: BatchFollower {
     segment.unfollow(self)
     keeper.unfollowed(segment)
   }
+
+  func storageLimitChanged() { chain.limits.storageBytes = retention.limit.bytes }
 
   private func updateAccount() { account.footprint = Footprint(stored: chain.finished.pinnedBytes) }
 
@@ -308,6 +319,8 @@ final class QueueRecord: BatchFollower {
   /// Durably copies the configuration to the newest segment, and only then closes its predecessor. The copy is needed
   /// because the configuration may have changed while the new segment was being created.
   private func handOver() {
+    // The copy only adds settings, so it would not remove a cursor that was forgotten meanwhile.
+    updateStoredCursors()
     let next = { [self] (failure: Problem?) in
       isHandedOver = failure == nil
       if failure == nil { closeOlderSegments() } else { finishRotation(failure) }
@@ -354,9 +367,41 @@ final class QueueRecord: BatchFollower {
 
   /// Records that a consumer has processed the results up to `cursor`, and releases the segments that are then
   /// unneeded.
-  func acknowledge(_ cursor: QueueCursor) throws(QueueChain.CursorError) {
-    try chain.acknowledge(cursor)
+  ///
+  /// - Parameter then: called once the cursor would hold its results after a restart too.
+  func acknowledge(_ cursor: QueueCursor, as name: String, _ then: @escaping (Problem?) -> Void) throws(Problem) {
+    try checkCursors()
+    let before = chain.cursors[name]
+    do { try chain.acknowledge(cursor, as: name, at: uptime.now) } catch { throw QueueProblem.cursor(error, of: self) }
+    if chain.cursors[name]?.holdsSameSegments(as: before) != true { cursorsChanged() }
+    cursorWriter.whenHolding(name, then)
+  }
+
+  /// - Parameter then: called once the removal is durable.
+  func forgetCursor(named name: String, _ then: @escaping (Problem?) -> Void) throws(Problem) {
+    try checkCursors()
+    guard chain.cursors[name] != nil else { throw QueueProblem.missingCursor(of: self.name) }
+    chain.forgetCursor(named: name)
+    cursorsChanged()
+    cursorWriter.whenDurable(then)
+  }
+
+  /// Throws unless a change of the cursors can be stored.
+  private func checkCursors() throws(Problem) {
+    guard !isDropped else { throw QueueProblem.missing(name) }
+    guard hasCursors, !openSegments.isEmpty else { throw .unreadable }
+  }
+
+  private func cursorsChanged() {
+    updateStoredCursors()
     releaseSegments()
+  }
+
+  /// Writes the cursors to the open segments. The first call that finds a segment in memory reads them from there.
+  private func updateStoredCursors() {
+    guard !isDropped, current != nil else { return }
+    if !exchange(&hasCursors, with: true) { chain.restore(settings.cursors) }
+    cursorWriter.store(chain.cursors, in: openSegments)
   }
 
   // MARK: Retention
@@ -366,16 +411,18 @@ final class QueueRecord: BatchFollower {
   ///
   /// - Returns: whether there may be more segments to release.
   @discardableResult func releaseSegments() -> Bool {
-    guard !isDropped else { return false }
+    guard !isDropped, hasCursors else { return false }
     let now = uptime.now
     chain.releasable(at: now).forEach(deadLetters.copier.prepareRelease)
-    let released = chain.release(
-      upTo: CoordinatorLimits.maxDeletionsPerTurn, at: now, where: deadLetters.copier.mayRelease)
+    // Only a deletion costs disk I/O.
+    let limit = chain.holdsResults ? CoordinatorLimits.maxDeletionsPerTurn : .max
+    let released = chain.release(upTo: limit, at: now, where: deadLetters.copier.mayRelease)
     for id in released {
-      if chain.holdsResults { registry.remove(id) } else { retention.unpin(id) }
+      if chain.holdsResults { registry.remove(id) } else { retention.unpin(id, isRead: true) }
+      deadLetters.store.segmentReleased(id)
     }
     updateAccount()
-    return released.count == CoordinatorLimits.maxDeletionsPerTurn
+    return released.count == limit
   }
 
   /// Makes the queue reject further requests. `QueueRemoval` then cancels and deletes its segments.

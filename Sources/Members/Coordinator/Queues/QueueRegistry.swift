@@ -113,6 +113,7 @@ final class QueueRegistry: BatchObserver {
   func drop(_ queue: QueueRecord, _ report: @escaping (QueueRemoval.Progress) -> Void = { _ in }) {
     if queuesByName[queue.name] === queue { queuesByName[queue.name] = nil }
     queue.markDropped()
+    journal.grantReserve(to: queue.unfinished)
     let removal = QueueRemoval(queue, registry, controller, on: loop) {
       [deadLetters, id = queue.membership.queue] progress in
       if progress == .complete { deadLetters.queueRemoved(id) }
@@ -251,6 +252,8 @@ final class QueueRegistry: BatchObserver {
     queuesByID[queue.membership.queue] = nil
     if journal.unreadablePaths.isEmpty { deadLetters.queueRemoved(queue.membership.queue) }
   }
+
+  func storageLimitChanged() { for queue in queuesByName.values { queue.storageLimitChanged() } }
 
   /// Shuts down. Waiting consumers get an empty page of results, because a proxy would report a closed connection as an
   /// error.

@@ -55,6 +55,7 @@ final class CoordinatorService: @unchecked Sendable {
   /// Submits the batches of schedules at their ticks.
   let starter: RunStarter
   private var retentionTimer: LoopTimer?
+  private var diskWatch: DiskWatch?
   /// Lazy only because the endpoints need the other parts. `connectEvents` creates it during initialization.
   private lazy var api = CoordinatorAPI(
     Endpoints(of: self, memory: memory, directory: directory), registry: registry, journal: journal, pools: pools,
@@ -98,7 +99,8 @@ final class CoordinatorService: @unchecked Sendable {
     uptime = CumulativeUptime(on: loop)
     registry = BatchRegistry(journal: journal, loop: loop)
     keys = IdempotencyKeys(journal: journal, uptime: uptime)
-    retention = BatchRetention(keep, registry: registry, keys: keys, journal: journal, uptime: uptime, log: log)
+    retention = BatchRetention(
+      keep, registry: registry, keys: keys, retries: retries, journal: journal, uptime: uptime, log: log)
     batchQuota = BatchQuota(registry: registry, retention: retention, journal: journal)
     nodes = NodeRegistry()
     keeper = ResultKeeper(loop: loop, log: log, writer: journal.writer, uptime: uptime)
@@ -124,7 +126,7 @@ final class CoordinatorService: @unchecked Sendable {
       dispatcher: dispatcher, registry: registry, retention: retention, journal: journal, fencing: fencing, loop: loop,
       log: log)
     creator = BatchCreator(registry: registry, journal: journal, secrets: secrets, loop: loop, log: log)
-    let deadLetters = DeadLetterStore(registry, journal, keep, uptime, log: log, on: loop)
+    let deadLetters = DeadLetterStore(registry, journal, retention, uptime, log: log, on: loop)
     let copier = DeadLetterCopier(
       deadLetters, dispatcher: dispatcher, registry: registry, retries: retries, journal: journal, keep: keep,
       uptime: uptime, fencing: fencing, loop: loop, log: log)
@@ -155,6 +157,10 @@ final class CoordinatorService: @unchecked Sendable {
       secrets.erase($0.id)
       registry.batchDidEnd($0)
     }
+    retention.adviceOnQueues = { [weak queues, weak retention] in
+      guard let queues, let retention else { return [] }
+      return QueueAdvice.onStorage(of: queues.all, retention.limit)
+    }
     starter.tokens = { [weak self] in self?.server?.security.authenticator?.tokens }
     controller.onStopped = { [weak queues] in queues?.batchStopped($0) }
     journal.onLostResults = { [weak registry, log] id, count in
@@ -169,7 +175,9 @@ final class CoordinatorService: @unchecked Sendable {
         "tasks_damaged",
         ["batch": id.text, "tasks_lost": "\(count)", "first": "\(first)", "effect": "they cannot be run again"])
     }
-    journal.engine.onFailureChanged = { [dispatcher, api] in
+    journal.engine.onFailureChanged = { [weak self, dispatcher, api] in
+      // The limit must follow at once when a full disk is freed, or it would refuse the first requests.
+      self?.diskWatch?.measure()
       dispatcher.journalChanged()
       api.journalChanged()
     }
@@ -230,6 +238,15 @@ final class CoordinatorService: @unchecked Sendable {
     starter.check()
     api.serve(environment)
     scheduleRetention()
+    // An embedded coordinator's journal is the state of a job, which needs even the batches that it has read.
+    if !isEmbedded { diskWatch = DiskWatch(journal.engine, on: loop) { [weak self] in self?.diskMeasured(free: $0) } }
+  }
+
+  private func diskMeasured(free bytes: Int) {
+    let before = retention.limit
+    retention.resize(freeBytes: bytes)
+    if retention.limit != before { queues.storageLimitChanged() }
+    if retention.limit.isDisk { _ = retention.freeSpace() }
   }
 
   /// Called when the fencing state changes.
@@ -317,6 +334,7 @@ final class CoordinatorService: @unchecked Sendable {
           // stored value and so must not overwrite it.
           journal.engine.save(uptime: uptime.now)
         }
+        diskWatch?.close()
         starter.close()
         pools.close()
         dashboardFeed.close()

@@ -37,9 +37,12 @@ package struct QueueClient: Sendable {
     return (results, next)
   }
 
-  /// Allows the queue to delete the results up to `cursor`.
-  package func acknowledge(_ cursor: String) async throws(ClientError) {
-    let body = JSONValue.object { $0.member("cursor", cursor) }
+  /// Makes the queue keep the results after `cursor` for the consumer with this name, and no earlier ones.
+  package func acknowledge(_ cursor: String, name: String) async throws(ClientError) {
+    let body = JSONValue.object {
+      $0.member("cursor", cursor)
+      $0.member("name", name)
+    }
     _ = try await client.send(client.request("\(path)/ack", method: "POST", json: body))
   }
 }

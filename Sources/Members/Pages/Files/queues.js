@@ -66,7 +66,7 @@ export function queues(context) {
   const problemItems = problemList();
   const others = h("p.soft.about", { hidden: true });
   const none = h("section.empty", { hidden: true }, h("h2", t("no_queues")), h("p", t("no_queues_how")),
-    h("div.command", h("pre", "ignareo queue orders create --hold")));
+    h("div.command", h("pre", "ignareo queue orders create")));
 
   function makeRow() {
     const row = make();

@@ -8,12 +8,15 @@ struct FullStorage {
   private let runningBytes: Int
   /// The bytes used by finished segments (the batches that make up a queue) that cannot be deleted yet.
   private let queueBytes: Int?
+  /// The coordinator's sentences on the slowest cursor and on dead letters, without their final periods.
+  private let queueAdvice: [String]
   private let largestBatch: (id: String, bytes: Int)?
 
   init(_ json: JSONValue) {
     limitBytes = json["limit_bytes"]?.int ?? 0
     runningBytes = json["running_bytes"]?.int ?? 0
     queueBytes = json["queue_bytes"]?.int
+    queueAdvice = json["queue_advice"]?.elements?.compactMap(\.string) ?? []
     largestBatch = json["largest_batch"]?.string.map { ($0, json["largest_batch_bytes"]?.int ?? 0) }
   }
 
@@ -37,6 +40,6 @@ struct FullStorage {
         + "last one of a queue for up to ten minutes."
     }
     return ["\(cause), and running batches and pools hold \(Quantity.bytes(runningBytes)).", fix]
-      + [queueSentence, batchSentence].compactMap(\.self)
+      + ([queueSentence] + queueAdvice.map { "\(Table.printable($0))." } + [batchSentence]).compactMap(\.self)
   }
 }

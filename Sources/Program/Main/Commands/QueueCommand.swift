@@ -12,21 +12,24 @@ enum QueueCommand {
   }
 
   static let queue = Command(
-    "queue", "NAME [create | add FILE|- | results | errors | retry | discard | pause | resume | change | purge | drop]",
+    "queue",
+    "NAME [create | add FILE|- | results | forget CURSOR | errors | retry | discard | pause | resume | change | purge "
+      + "| drop]",
     "shows, creates, feeds, reads or deletes a queue",
     examples: [
-      "ignareo queue orders create --hold --limit 20/s",
+      "ignareo queue orders create --limit 20/s",
       "ignareo queue orders add tasks.ndjson",
       "ignareo queue orders results --cursor orders.cursor --follow >> results.ndjson",
       "ignareo queue orders retry --code connect",
     ],
     details: """
-      create: repeating it with the same options only replaces the values of --secret. Without --hold, the \
-      coordinator's --keep deletes old results, read or not.
+      create: repeating it with the same options only replaces the values of --secret.
       add: FILE and its flags are as for `ignareo add`. It is added atomically, at most 64 MiB per call. An \
       --idempotency-key is certain to be remembered only in the two newest batches.
       results: prints one result per line (NDJSON). With --cursor it continues after the last page that it printed, \
-      and acknowledges each page; a crash may repeat one page. Without it, it prints all results that are kept.
+      and acknowledges each page; a crash may repeat one page. From then on, the queue keeps the results that this \
+      cursor has not read. Without --cursor, it prints all results that are kept.
+      forget: stops keeping results for a cursor, given by its name or its file.
       errors: shows its dead letters by cause: the tasks that ended `error` or `unknown`, and were neither retried \
       nor discarded. They outlive their results.
       retry: adds them to the queue again, each once, and does not wait for their results. It says how many may have \

@@ -1,5 +1,6 @@
 import Coordinator
 import Flags
+import HTTP
 import IgnareoClient
 import JSON
 import Messages
@@ -11,6 +12,7 @@ enum QueueAction: Sendable {
   case create(options: JSONValue)
   case add(AddPlan)
   case results(QueueReader.Options)
+  case forget(cursor: String)
   /// Pauses, resumes or reconfigures the queue. The value is the body of the `PATCH` request.
   case change(JSONValue)
   /// The subcommands `errors`, `retry` and `discard`.
@@ -18,11 +20,11 @@ enum QueueAction: Sendable {
   case purge(PurgePlan)
 
   private static let subcommands = [
-    "create", "add", "results", "errors", "retry", "discard", "pause", "resume", "change", "purge", "drop",
+    "create", "add", "results", "forget", "errors", "retry", "discard", "pause", "resume", "change", "purge", "drop",
   ]
 
   private static let hold = Flag(
-    "hold", .boolean, "keep results until they are acknowledged, and slow producers down", env: .read)
+    "hold", .boolean, "keep results without a cursor too, and delete acknowledged ones", env: .read)
   private static let defaults = Flag(
     "defaults", .value("JSON", parse: object), "fields for all tasks, such as {\"attempts\":3}", env: .read)
   private static let limit = Flag(
@@ -51,7 +53,7 @@ enum QueueAction: Sendable {
       let choices = Self.subcommands.dropLast().joined(separator: ", ")
       throw UsageError(origin: "'\(Table.printable(subcommand))'", reason: "must be \(choices) or drop")
     }
-    try flags.expectOperands(atMost: subcommand == "add" ? 3 : 2)
+    try flags.expectOperands(atMost: ["add", "forget"].contains(subcommand) ? 3 : 2)
     for (subcommands, scoped) in Self.scopes where !subcommands.contains(subcommand) {
       try flags.refuse(onCommandLine: scoped, "applies only to \(subcommands.joined(separator: ", "))")
     }
@@ -59,6 +61,11 @@ enum QueueAction: Sendable {
     case "create": self = .create(options: try Self.options(flags))
     case "add": self = .add(try AddPlan(flags, file: flags.operands.dropFirst(2).first))
     case "results": self = .results(try QueueReader.Options(flags))
+    case "forget":
+      guard let cursor = flags.operands.dropFirst(2).first, !cursor.isEmpty else {
+        throw UsageError("forget needs the name of a cursor; `ignareo queue \(name)` lists them")
+      }
+      self = .forget(cursor: cursor)
     case "pause": self = .change(PauseCommand.body(isPaused: true))
     case "resume":
       self = .change(
@@ -129,12 +136,21 @@ enum QueueAction: Sendable {
     case .create(let options): return try await client.fetchJSON(client.request(path, method: "PUT", json: options))
     case .add(let plan): return try await plan.send(to: .queue(name), client)
     case .change(let body): return try await change(path, body, client)
+    case .forget(let cursor): return try await forget(cursor, path, client)
     case .results(let options): try await QueueReader(of: name, options, client).run()
     case .deadLetters(let plan): try await plan.run(client)
     case .purge(let plan): try await plan.run(client)
     case .drop: try await client.sendIgnoringResponse(path, method: "DELETE")
     }
     return nil
+  }
+
+  /// - Parameter cursor: a cursor's name, or any path to its file.
+  private func forget(_ cursor: String, _ path: String, _ client: ClusterClient) async throws(Failure) -> JSONValue {
+    let isName = try await client.fetchJSON(path)["cursors"]?.elements?.contains { $0["name"]?.string == cursor }
+    let name = isName == true ? cursor : QueueReader.cursorName(ofFile: cursor)
+    return try await client.fetchJSON(
+      client.request("\(path)/cursors?name=\(PercentEncoding.encoded(name))", method: "DELETE"))
   }
 
   private func change(_ path: String, _ body: JSONValue, _ client: ClusterClient) async throws(Failure) -> JSONValue {

@@ -7,7 +7,7 @@ import Loop
 
 /// Implements `ignareo queue NAME results`. For each page of results, it writes the page to standard output, saves the
 /// cursor (the position after the page) to the `--cursor` file, and only then acknowledges the page, which allows the
-/// queue to delete those results.
+/// queue to delete those results. The queue knows the cursor by the file's absolute path.
 struct QueueReader {
   static let flags: [AnyFlag] = [
     Flag("cursor", .value("FILE"), "continue from the position in FILE, save it, and acknowledge", env: .read),
@@ -43,6 +43,14 @@ struct QueueReader {
     }
   }
 
+  /// The name of the cursor in this file. Links are resolved, because a second name for one file would be an abandoned
+  /// cursor. The file itself is replaced at each save, so only its directory can be a link.
+  static func cursorName(ofFile path: String) -> String {
+    let start = path.lastIndex(of: "/").map(path.index(after:)) ?? path.startIndex
+    guard let directory = try? Directory.resolve("\(path[..<start]).") else { return path }
+    return "\(directory == "/" ? "" : directory)/\(path[start...])"
+  }
+
   private let queue: QueueClient
   private let options: Options
   private let client: ClusterClient
@@ -54,11 +62,11 @@ struct QueueReader {
   }
 
   func run() async throws(Failure) {
-    // Only a queue that was created with `--hold` keeps its results until they are acknowledged.
-    let holdsResults = try await client.fetchJSON(queue.path)["hold"]?.bool == true
     guard let output = try? OutputFile("-") else { throw Failure("cannot write to standard output") }
     var cursor = options.cursor
-    var acknowledges = holdsResults && options.cursorPath != nil
+    // Nil unless the queue keeps results for this reader.
+    var name = options.cursorPath.map(Self.cursorName)
+    try await acknowledge(cursor ?? "", as: &name)
     // Terminate the partial line, so that the first result starts on a line of its own.
     if Self.endsInPartialLine { output.add([]) }
     while true {
@@ -69,8 +77,8 @@ struct QueueReader {
         try save(next)
       }
       cursor = next
-      // Acknowledge even an unchanged cursor, because a restarted coordinator has lost the acknowledgment.
-      if acknowledges { acknowledges = try await acknowledge(next) }
+      // Acknowledge even an unchanged cursor, because a restarted coordinator may have an older one.
+      try await acknowledge(next, as: &name)
       if results.isEmpty, !options.follows { return }
     }
   }
@@ -84,10 +92,7 @@ struct QueueReader {
 
   private func page(after cursor: String?) async throws(Failure) -> QueueClient.Page {
     let page: QueueClient.Page
-    do { page = try await queue.page(after: cursor, waits: options.follows) } catch {
-      guard error.code == "cursor_gone", let file = options.cursorPath else { throw client.failure(error) }
-      throw Failure("\(client.failure(error))\nTo continue, write a cursor into \(Table.printable(file)).")
-    }
+    do { page = try await queue.page(after: cursor, waits: options.follows) } catch { throw failure(error) }
     guard QueueCursor(page.cursor) != nil else { throw client.notACoordinator }
     return page
   }
@@ -99,13 +104,18 @@ struct QueueReader {
     }
   }
 
-  /// - Returns: false if the client's token is not permitted to acknowledge.
-  private func acknowledge(_ cursor: String) async throws(Failure) -> Bool {
-    do { try await queue.acknowledge(cursor) } catch {
-      guard error.code == "forbidden" else { throw client.failure(error) }
-      Terminal.say("results are not acknowledged, so the queue keeps them: \(client.failure(error))")
-      return false
+  /// - Parameter name: the cursor's name. It is set to nil if the queue will not keep results for this reader.
+  private func acknowledge(_ cursor: String, as name: inout String?) async throws(Failure) {
+    guard let cursorName = name else { return }
+    do { try await queue.acknowledge(cursor, name: cursorName) } catch {
+      guard ["forbidden", "too_many_cursors"].contains(error.code) else { throw failure(error) }
+      Terminal.say("results are not acknowledged, so the queue keeps none for this reader: \(client.failure(error))")
+      name = nil
     }
-    return true
+  }
+
+  private func failure(_ error: ClientError) -> Failure {
+    guard error.code == "cursor_gone", let file = options.cursorPath else { return client.failure(error) }
+    return Failure("\(client.failure(error))\nTo continue, write a cursor into \(Table.printable(file)).")
   }
 }

@@ -53,6 +53,9 @@ enum QueueText {
     }
     add("stored", queue["bytes"]?.int.map(Quantity.bytes))
     add("unacknowledged", queue["unacknowledged_bytes"]?.int.map(Quantity.bytes))
+    for cursor in queue["cursors"]?.elements ?? [] {
+      add("cursor", "\(cursor["name"]?.string ?? "?") (\(Quantity.count(cursor["unread"]?.int ?? 0)) unread)")
+    }
     add("added to batch", queue["batch"]?.string)
     return table.text() + segments(queue["segments"]?.elements ?? [])
   }
@@ -89,6 +92,5 @@ enum QueueText {
   }
 
   private static func state(of queue: JSONValue) -> String { queue["paused"]?.bool == true ? "paused" : "open" }
-  /// Whether the queue keeps its results until they are acknowledged.
   private static func hold(of queue: JSONValue) -> String { queue["hold"]?.bool == true ? "yes" : "no" }
 }

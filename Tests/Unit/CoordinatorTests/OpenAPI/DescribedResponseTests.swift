@@ -232,6 +232,10 @@ private final class RouteExerciser: @unchecked Sendable {
       for method in ["GET", "HEAD"] { try await ask(method, "\(path)/results?after=\(cursor)", is: status) }
       try await ask("POST", "\(path)/ack", #"{"cursor":"\#(cursor)"}"#, is: status)
     }
+    for name in 1...100 {
+      try await ask("POST", "\(queue)/ack", #"{"cursor":"","name":"\#(name)"}"#, is: name < 100 ? 200 : 409)
+    }
+    for status in [200, 404] { try await ask("DELETE", "\(queue)/cursors?name=default", is: status) }
     for (method, path) in [("PUT", queue), ("PATCH", queue), ("POST", "\(queue)/ack")] {
       try await ask(method, path, large, is: 413)
       try await ask(method, path, "x", type: "text/plain", is: 415)

@@ -1,86 +1,81 @@
 package import Clockwork
 
-/// Limits the age, size and number of dead letter logs whose segments have been deleted. A segment is one of the
-/// batches that make up a queue, and its dead letter log holds copies of its failed tasks.
+/// Counts the dead letters of each queue, and decides when they expire. A segment is one of the batches that make up a
+/// queue, and its dead letter log holds copies of its failed tasks. Logs have no size limit, because their queue
+/// refuses new tasks instead.
 ///
 /// Times are the coordinators' cumulative running time, in milliseconds.
 package struct DeadLetterRetention: Sendable {
-  package enum Cause: Sendable { case age, size }
-
-  private struct Entry: Sendable {
-    let segment: UUIDv7
+  package struct Log: Sendable, Equatable {
+    /// The number of dead letters that were neither retried nor discarded.
+    let pending: Int
+    /// The size that counts toward the storage quota.
     let bytes: Int
     let copiedAt: Int64
+    /// Whether the log may be deleted once it is old enough.
+    let mayExpire: Bool
+
+    package init(pending: Int, bytes: Int, copiedAt: Int64, mayExpire: Bool) {
+      self.pending = pending
+      self.bytes = bytes
+      self.copiedAt = copiedAt
+      self.mayExpire = mayExpire
+    }
   }
 
   /// The logs of one queue.
   private struct QueueLogs: Sendable {
-    /// Oldest first, and never empty.
-    var logs: [Entry] = []
+    /// Oldest first.
+    var entries: [(segment: UUIDv7, log: Log)] = []
+    var pending = 0
     var bytes = 0
   }
 
-  package static let maxLogs = 10_000
-
-  /// Queues that are currently retrying or discarding dead letters. None of their logs is dropped, and no other queue's
-  /// log is dropped instead.
+  /// Queues that are currently retrying or discarding dead letters. None of their logs expires.
   package var exemptQueues: Set<UUIDv7> = []
-  private let byteLimit: Int
+  /// The size of the logs of all queues.
+  package private(set) var bytes = 0
   private let ageLimit: Int64
   private var logsByQueue: [UUIDv7: QueueLogs] = [:]
-  private var count = 0
-  private var bytes = 0
 
-  /// - Parameter keepBytes: the journal's retention limit, of which dead letters may use one eighth.
-  package init(keepBytes: Int, age: Int64) {
-    byteLimit = keepBytes / 8
-    ageLimit = age
-  }
+  package init(age: Int64) { ageLimit = age }
 
-  /// - Precondition: the log has not been inserted already.
-  package mutating func insert(_ log: DeadLetterLogName, bytes: Int, copiedAt: Int64) {
-    var queueLogs = logsByQueue.removeValue(forKey: log.queue) ?? QueueLogs()
-    let previous = queueLogs.logs.lastIndex { ($0.copiedAt, $0.segment) < (copiedAt, log.segment) }
-    queueLogs.logs.insert(
-      Entry(segment: log.segment, bytes: bytes, copiedAt: copiedAt), at: previous.map { $0 + 1 } ?? 0)
-    queueLogs.bytes += bytes
-    logsByQueue[log.queue] = queueLogs
-    self.bytes += bytes
-    count += 1
-  }
+  package func pending(in queue: UUIDv7) -> Int { logsByQueue[queue]?.pending ?? 0 }
+  package func bytes(of queue: UUIDv7) -> Int { logsByQueue[queue]?.bytes ?? 0 }
 
-  package mutating func remove(_ log: DeadLetterLogName) {
-    guard let index = logsByQueue[log.queue]?.logs.firstIndex(where: { $0.segment == log.segment }),
-      let entry = logsByQueue[log.queue]?.logs.remove(at: index)
-    else { return }
-    logsByQueue[log.queue]?.bytes -= entry.bytes
-    if logsByQueue[log.queue]?.logs.isEmpty == true { logsByQueue[log.queue] = nil }
-    bytes -= entry.bytes
-    count -= 1
-  }
-
-  /// The used fraction of the size limit or the count limit, whichever is higher, and the queue that would lose a log
-  /// at that limit. Nil if there are no logs.
-  package var usage: (share: Double, queue: UUIDv7)? {
-    let fraction = max(Double(bytes) / Double(max(1, byteLimit)), Double(count) / Double(Self.maxLogs))
-    return largest.map { (fraction, $0.key) }
-  }
-
-  private var largest: (key: UUIDv7, value: QueueLogs)? {
-    logsByQueue.max { ($0.value.bytes, $0.key) < ($1.value.bytes, $1.key) }
-  }
-
-  /// The next log to drop. The caller must then `remove` it. When a limit is exceeded, the queue with the most bytes
-  /// loses its oldest log, so that a flood of failures in one queue does not evict the few failures of another.
-  package func nextDrop(at now: Int64) -> (log: DeadLetterLogName, cause: Cause)? {
-    let oldest = logsByQueue.lazy.filter { !exemptQueues.contains($0.key) }.min {
-      ($0.value.logs[0].copiedAt, $0.key) < ($1.value.logs[0].copiedAt, $1.key)
+  /// Records the state of a new or changed log, or with nil its deletion.
+  package mutating func update(_ name: DeadLetterLogName, _ log: Log?) {
+    var logs = logsByQueue.removeValue(forKey: name.queue) ?? QueueLogs()
+    bytes -= logs.bytes
+    if let index = logs.entries.lastIndex(where: { $0.segment == name.segment }) {
+      let old = logs.entries.remove(at: index).log
+      logs.pending -= old.pending
+      logs.bytes -= old.bytes
     }
-    if let (queue, queueLogs) = oldest, now - queueLogs.logs[0].copiedAt > ageLimit {
-      return (DeadLetterLogName(queue: queue, segment: queueLogs.logs[0].segment), .age)
+    if let log {
+      let previous = logs.entries.lastIndex { ($0.log.copiedAt, $0.segment) < (log.copiedAt, name.segment) }
+      logs.entries.insert((name.segment, log), at: previous.map { $0 + 1 } ?? 0)
+      logs.pending += log.pending
+      logs.bytes += log.bytes
     }
-    guard count > Self.maxLogs || bytes > byteLimit else { return nil }
-    guard let (queue, queueLogs) = largest, !exemptQueues.contains(queue) else { return nil }
-    return (DeadLetterLogName(queue: queue, segment: queueLogs.logs[0].segment), .size)
+    bytes += logs.bytes
+    if !logs.entries.isEmpty { logsByQueue[name.queue] = logs }
+  }
+
+  /// The number of the queue's dead letters that have reached the last fifth of the age limit.
+  package func expiringSoon(in queue: UUIDv7, at now: Int64) -> Int {
+    (logsByQueue[queue]?.entries ?? []).prefix { now - $0.log.copiedAt > ageLimit - ageLimit / 5 }
+      .reduce(0) { $0 + $1.log.pending }
+  }
+
+  /// A log that is older than the age limit. The caller must delete it, and then call `update`.
+  package func nextExpired(at now: Int64) -> DeadLetterLogName? {
+    for (queue, logs) in logsByQueue where !exemptQueues.contains(queue) {
+      let old = logs.entries.lazy.prefix { [ageLimit] in now - $0.log.copiedAt > ageLimit }
+      if let entry = old.first(where: \.log.mayExpire) {
+        return DeadLetterLogName(queue: queue, segment: entry.segment)
+      }
+    }
+    return nil
   }
 }

@@ -34,7 +34,7 @@ final class DeadLetterRemoval {
     self.log = log
     choice = try RetryChoice(ofDeadLetters: RequestQuery(exchange))
     settlement = WaitList(on: exchange.loop, within: CoordinatorLimits.deadLetterWait)
-    if let failure = journal.engine.failure { throw .noSpace(failure) }
+    if let failure = journal.reserveFailure { throw .noSpace(failure) }
   }
 
   /// Marks the selected dead letters as discarded, without running their tasks.
@@ -102,7 +102,9 @@ final class DeadLetterRemoval {
     // Rotate before checking for space, because only a closed segment can finish and free its space.
     queue.rotateIfDue()
     let footprint = tasks.reduce(Footprint.zero) { $0 + Footprint(task: $1.task.bytes) }
-    if let problem = admission.rejection(to: footprint, for: target) { return refuse(tasks.count, problem, next) }
+    if let problem = admission.rejection(to: footprint, for: target, isRetry: true) {
+      return refuse(tasks.count, problem, next)
+    }
     queue.withOpenSegment(.ordinary) { [self] segmentResult in
       switch segmentResult.map(\.intake) {
       case .failure(let problem): refuse(tasks.count, problem, next)

@@ -58,12 +58,12 @@ struct QueueAddition: AdditionTarget {
     guard !queue.isDropped else { return QueueProblem.missing(queue.name) }
     // The queue's task defaults are stored in its newest segment, which is not in memory until a rotation has read it.
     guard queue.current != nil else { return .unreadable }
-    // A queue that retains results until they are acknowledged rejects tasks while too many are unacknowledged.
     return queue.exceedsShare ? QueueProblem.unacknowledged(queue) : nil
   }
 
   var heldBytes: Int { queue.heldBytes }
-  var overQuota: Problem { QueueProblem.overQuota(queue) }
+
+  func refusal(by quota: AdditionQuota) -> Problem { QueueProblem.overQuota(queue, quota) }
 
   func check(_ task: TaskSpec) throws(TaskSpecError) { try Self.check(type: task.type, hasOnce: task.once != nil) }
 

@@ -39,6 +39,14 @@ struct QueueDocument {
     object.member("refusals", queue.backpressure.refusals)
     object.member("dead_letters", queue.deadLetterCount)
     if queue.deadLetters.dropped > 0 { object.member("dead_letters_dropped", queue.deadLetters.dropped) }
+    object.array("cursors") { array in
+      for (name, unread) in queue.chain.unreadCounts {
+        array.object {
+          $0.member("name", name)
+          $0.member("unread", unread)
+        }
+      }
+    }
     object.array("segments") { array in
       for segment in queue.chain.segments { array.object { write(segment, into: &$0) } }
     }
@@ -57,7 +65,6 @@ struct QueueDocument {
     }
     object.member("name", queue.name)
     object.member("owner", ifPresent: queue.owner)
-    // Whether the queue retains results until a consumer acknowledges them.
     object.member("hold", queue.chain.holdsResults)
     if unfinished.contains(where: \.isPaused), !unfinished.contains(where: \.awaitsStopReason) {
       object.member("paused", true)
@@ -73,7 +80,7 @@ struct QueueDocument {
     BatchDocument.write(counts, into: &object)
     if !missingTypes.isEmpty { object.member("missing_task_types", missingTypes.sorted()) }
     object.member("bytes", finished.bytes + unfinishedBytes)
-    if queue.chain.holdsResults { object.member("unacknowledged_bytes", queue.unacknowledgedBytes) }
+    object.member("unacknowledged_bytes", ifPresent: queue.unacknowledgedBytes)
     // The queue's ID is a UUIDv7, which contains its creation time.
     object.member("created_at", queue.membership.queue.time.rfc3339)
   }

@@ -15,7 +15,7 @@ import Net
 final class QueueEndpoints {
   /// The maximum `?wait=` of a long poll, in seconds.
   private static let maxWaitSeconds = 300.0
-  /// A page of the queue list ends with the queue that brings its total number of segments to this limit.
+  /// A page of the queue list ends with the queue that brings its total number of segments and cursors to this limit.
   private static let maxSegmentsPerPage = 10_000
 
   private let queues: QueueRegistry
@@ -63,6 +63,7 @@ final class QueueEndpoints {
     case (.queueTasks(let name), _): try add(to: name, exchange)
     case (.queueResults(let name), _): try results(of: name, exchange)
     case (.queueAck(let name), _): try acknowledge(name, exchange)
+    case (.queueCursors(let name), _): try forgetCursor(of: name, exchange)
     case (.queueErrors(let name), "DELETE"): try deadLetterRemoval(in: find(name, exchange), exchange).discard()
     case (.queueRetry(let name), _): try retry(name, exchange)
     case (.queueErrors(let name), _): try DeadLetterReport(of: find(name, exchange), exchange, fencing).listErrors()
@@ -111,7 +112,7 @@ final class QueueEndpoints {
     let remaining = queues.sortedByName.drop { $0.name <= query["after"] ?? "" }
     var segments = 0
     let page = remaining.prefix(limit).prefix { queue in
-      defer { segments += queue.chain.segments.count }
+      defer { segments += queue.chain.segments.count + queue.chain.cursors.count }
       return segments < Self.maxSegmentsPerPage
     }
     var writer = JSONWriter()
@@ -167,8 +168,10 @@ final class QueueEndpoints {
   /// deletion is durable, because a restart would then complete it.
   private func drop(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
-    // Wait for any rotation in progress.
+    // Wait for any rotation in progress, which a full disk must not hold up.
+    let revokeReserve = journal.grantReserve(to: queue.unfinished)
     queue.whenSettled { [self] failure in
+      revokeReserve()
       if let problem = queue.isDropped ? QueueProblem.missing(name) : failure { return exchange.respond(problem) }
       log.audit(.dropQueue, name, by: exchange)
       // `response` fires once, so whichever of the two `resumeAll` calls comes first sends the response.
@@ -242,21 +245,36 @@ final class QueueEndpoints {
   private func acknowledge(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange, needing: .acknowledge)
     try exchange.requireJSONBody()
-    withBody(exchange) { [dispatcher] body throws(Problem) in
-      let page = try? JSONValue.parse(body)
-      // A consumer may send back the whole page.
-      guard let cursor = page?["cursor"]?.string.flatMap(QueueCursor.init),
-        page?.members?.allSatisfy({ $0.key == "cursor" || $0.key == "results" }) == true
-      else {
-        throw .badRequest(
-          "The body must be {\"cursor\":\"…\"} with the cursor of a page of results.", pointer: "/cursor")
+    withBody(exchange) { [self] body throws(Problem) in
+      let request = try AcknowledgementBody(body)
+      // A consumer begins with an acknowledgement, so no page has verified its cursor yet.
+      CursorCheck(queue: queue, registry: registry).verify(request.cursor ?? queue.chain.oldestCursor) {
+        [dispatcher] checked in
+        do throws(Problem) {
+          try queue.acknowledge(try checked.get(), as: request.name) { problem in
+            if let problem { return exchange.respond(problem) }
+            exchange.respond(json: QueueDocument(queue, dispatcher).bytes(receipt: nil, in: nil))
+          }
+        } catch { exchange.respond(error) }
       }
-      guard !queue.isDropped else { throw QueueProblem.missing(name) }
-      do throws(QueueChain.CursorError) { try queue.acknowledge(cursor) } catch {
-        throw QueueProblem.cursor(error, of: queue)
-      }
-      exchange.respond(json: QueueDocument(queue, dispatcher).bytes(receipt: nil, in: nil))
     }
+  }
+
+  /// Removes the cursor `?name=`, so that the queue keeps no more results for it.
+  private func forgetCursor(of name: String, _ exchange: HTTPExchange) throws(Problem) {
+    let queue = try find(name, exchange)
+    guard let cursor = RequestQuery(exchange)["name"], !cursor.isEmpty else {
+      throw .badRequest("?name= must be the name of one of the queue's cursors.")
+    }
+    if let failure = journal.reserveFailure { throw .noSpace(failure) }
+    try queue.forgetCursor(named: cursor) { [dispatcher] problem in
+      if let problem {
+        exchange.respond(problem)
+      } else {
+        exchange.respond(json: QueueDocument(queue, dispatcher).bytes)
+      }
+    }
+    log.audit(.forgetCursor, name, detail: cursor, by: exchange)
   }
 
   // MARK: Segments by their batch ID

@@ -61,10 +61,11 @@ final class QueuePage: QueueConsumer {
     let next: QueueChain.Read?
     do { next = try queue.chain.nextRead(&cursor) } catch { return fail(QueueProblem.cursor(error, of: queue)) }
     if let next, byteCount < Self.maxPageBytes { return fetch(next) }
-    // A queue that retains results until they are acknowledged rejects new tasks while too many are unacknowledged
-    // (`exceedsShare`). If the cursor has moved past the end of an unacknowledged segment, the consumer can free space
-    // by acknowledging it. The consumer should then get the cursor at once, even with an empty page.
-    let freesSpace = cursor != start && queue.exceedsShare && queue.chain.isWorthAcknowledging(cursor)
+    // While producers are refused, a consumer that has passed a segment can free space by acknowledging it. It should
+    // then get the cursor at once, even with an empty page.
+    let freesSpace =
+      queue.chain.passesHeldSegment(from: start, to: cursor)
+      && (queue.exceedsShare || queue.backpressure.isRefusing(at: exchange.loop.now))
     // Wait for results only if the page is empty, the deadline has not passed, the coordinator is not about to close
     // its connections (`allowsWaits`), and responding would free no space.
     guard byteCount == 0, exchange.loop.now < deadline, queue.allowsWaits, !freesSpace else { return respond() }
@@ -126,7 +127,6 @@ final class QueuePage: QueueConsumer {
     let last = lines.stored.last?.seq ?? next.through
     // Record the read for retention. `uptime` is a clock that advances only while a coordinator runs.
     segment.reads.latest = uptime.now
-    if segment.outcome != nil, last == segment.resultCount { segment.reads.reachedEnd = true }
     keeper.didRead(segment, through: last)
     append(lines.shown, of: segment.id)
     queue.chain.advance(&cursor, in: next, through: last, line: lines.stored.last?.bytes ?? [])

@@ -36,6 +36,8 @@ final class QueuePurge {
   private var atNodes: [Slice] = []
   /// When the purge stops waiting for nodes to report on `atNodes`. Nil until every task has been tried once.
   private var deadline: Instant?
+  /// Ends the segments' permission to use the reserve of a full disk.
+  private var revokeReserve = {}
 
   init(
     of queue: QueueRecord, _ exchange: HTTPExchange, dispatcher: Dispatcher, keeper: ResultKeeper, journal: Journal,
@@ -48,9 +50,10 @@ final class QueuePurge {
     isInDoubt = segments.contains { $0.pendingDoubt != nil }
     durabilityWaiters = WaitList(on: exchange.loop)
     remainingRanges = segments.reversed().map { ($0, 0..<$0.total) }
-    if let failure = journal.engine.failure { throw .noSpace(failure) }
+    if let failure = journal.reserveFailure { throw .noSpace(failure) }
     if segments.contains(where: { dispatcher.isRecovering($0.id) }) { throw .recovering }
     cancelledBefore = cancelledCount
+    revokeReserve = journal.grantReserve(to: segments)
     log.audit(.purgeQueue, queue.name, by: exchange)
   }
 
@@ -86,7 +89,11 @@ final class QueuePurge {
       dispatcher.task(index, of: segment).map { !$0.state.hasEnded && !$0.hasStarted } ?? false
     }
     if !undecided.isEmpty { atNodes.append(Slice(segment: segment, indexes: undecided)) }
-    durabilityWaiters.wait { [self] problem in problem.map { exchange.respond($0) } ?? scheduleStep(next) }
+    durabilityWaiters.wait { [self] problem in
+      guard let problem else { return scheduleStep(next) }
+      revokeReserve()
+      exchange.respond(problem)
+    }
     keeper.whenDurable(segment) { [durabilityWaiters] in durabilityWaiters.resumeAll(nil) }
     keeper.flush(segment)
   }
@@ -94,6 +101,7 @@ final class QueuePurge {
   private func scheduleStep(_ step: @escaping () -> Void) { exchange.loop.schedule(after: .zero) { step() } }
 
   private func respond() {
+    revokeReserve()
     let pending = atNodes.reduce(0) { $0 + $1.indexes.count }
     var writer = JSONWriter()
     writer.object {

@@ -39,15 +39,12 @@ struct JournalDirectory: Sendable {
   ///
   /// - Returns: for each write, its failure, or nil if it is durable.
   func write(_ group: [JournalWrite]) -> [JournalFailure?] {
-    guard freeBytes > group.reduce(JournalLimits.minFreeDiskBytes, { $0 + $1.byteCount }) else {
-      return group.map { _ in .full }
-    }
     var outcomes: [JournalFailure?] = []
     var creations: [Creation?] = []
-    for write in group {
+    for (write, fits) in zip(group, group.fit(into: freeBytes)) {
       do throws(FileError) {
-        creations.append(try self.write(write))
-        outcomes.append(nil)
+        creations.append(fits ? try self.write(write) : nil)
+        outcomes.append(fits ? nil : .full)
       } catch {
         creations.append(nil)
         outcomes.append(error.journalFailure)

@@ -49,14 +49,13 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
   }
 
   func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalFailure?]) -> Void) {
-    let finish = { (failure: JournalFailure?) in then(group.map { _ in failure }) }
-    guard cache.freeBytes > group.reduce(JournalLimits.minFreeDiskBytes, { $0 + $1.byteCount }) else {
-      fullSince = fullSince ?? loop.now
-      // The cache's disk is full. Commit an empty request, because applying it measures the free space again.
-      return commit([], mayFail: true) { finish($0 ?? .full) }
+    let fits = group.fit(into: cache.freeBytes)
+    let isFull = fits.contains(false) || cache.freeBytes <= JournalLimits.minFreeDiskBytes
+    fullSince = isFull ? fullSince ?? loop.now : nil
+    // Commit even if no write fits, because applying the request measures the cache's free space again.
+    commit(zip(group, fits).filter { $1 }.map { .write($0.0) }, mayFail: true) { failure in
+      then(fits.map { failure ?? ($0 ? nil : .full) })
     }
-    fullSince = nil
-    commit(group.map { .write($0) }, mayFail: true, finish)
   }
 
   func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {

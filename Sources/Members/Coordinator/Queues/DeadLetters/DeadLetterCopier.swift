@@ -211,7 +211,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     // Remember a failure only while it matters: the segment is still in a queue, or has dead letters to settle.
     if let problem, queue != nil || hasUnsettledRetries(segment) {
       let isReleasable = queue?.chain.releasable(at: uptime.now).contains { $0.id == segment } == true
-      recordFailure(of: segment, problem, isReleasable: isReleasable, holdsResults: queue?.chain.holdsResults == true)
+      recordFailure(of: segment, problem, isReleasable: isReleasable)
     } else {
       failedUpdates[segment] = nil
     }
@@ -223,25 +223,19 @@ final class DeadLetterCopier: @unchecked Sendable {
   }
 
   /// Records a failed update, and decides whether the segment may be released although its failed tasks were not
-  /// copied, which loses them. That is allowed in two cases:
+  /// copied, which loses them. That is allowed once the failure has delayed the release for one retention interval, so
+  /// that an unreadable segment does not stay forever. Time in which the journal cannot be written does not count.
   ///
-  /// - The failure has delayed the release for one retention interval, so that an unreadable segment does not stay
-  ///   forever. The journal must be healthy (its `failure` is nil) or merely full.
-  /// - The disk is full and a consumer has acknowledged the segment, because producers are waiting for its space.
-  ///
-  /// - Parameters:
-  ///   - isReleasable: whether the queue no longer needs the segment.
-  ///   - holdsResults: whether the queue retains results until a consumer acknowledges them.
-  private func recordFailure(of segment: UUIDv7, _ problem: Problem, isReleasable: Bool, holdsResults: Bool) {
+  /// - Parameter isReleasable: whether the queue no longer needs the segment.
+  private func recordFailure(of segment: UUIDv7, _ problem: Problem, isReleasable: Bool) {
     if failedUpdates[segment] == nil {
       log.warning("dead_letters_not_copied", ["batch": segment.text, "cause": problem.title])
     }
     let now = uptime.now
     let since = failedUpdates[segment]?.delaysReleaseSince ?? now
-    let isOverdue = now - since >= keep.interval.inNanoseconds / 1_000_000
-    let freesSpace = isReleasable && holdsResults && problem.code == JournalFailure.full.code
+    let counts = isReleasable && journal.engine.failure == nil && problem.code != JournalFailure.full.code
     failedUpdates[segment] = FailedUpdate(
-      delaysReleaseSince: isReleasable ? since : nil,
-      allowsRelease: freesSpace || isOverdue && [nil, .full].contains(journal.engine.failure))
+      delaysReleaseSince: counts ? since : nil,
+      allowsRelease: counts && now - since >= keep.interval.inNanoseconds / 1_000_000)
   }
 }

@@ -21,6 +21,8 @@ final class DeadLetterLog {
   private(set) var isRemoved = false
   /// Called when the last pin is removed, after which the log may be deleted.
   var onUnpinned: (DeadLetterLog) -> Void = { _ in }
+  /// Called when dead letters were added or settled.
+  var onChanged: (DeadLetterLog) -> Void = { _ in }
   private let journal: PoolJournal
   private let writer: JournalWriter
   /// The number of calls to `pin` that have no matching `unpin` yet.
@@ -35,6 +37,8 @@ final class DeadLetterLog {
     self.isCorrupt = isCorrupt
     self.journal = journal
     self.writer = writer
+    // Its segment cannot be deleted before the copies are stored, nor the log before they are settled.
+    journal.grantReserve()
   }
 
   /// The ID of the pool that stores the log.
@@ -62,6 +66,7 @@ final class DeadLetterLog {
     let offer = ItemOffer(items, .once, from: .results(of: name.segment, through: seq, uptime: time))
     PoolIntake(id: id, name: name.text, writer: writer).add(offer) { [self, count = items.count] problem in
       if problem == nil { index.append(count, through: seq, at: time) }
+      onChanged(self)
       then(problem)
     }
   }
@@ -74,6 +79,7 @@ final class DeadLetterLog {
   func settle(_ items: [Int], as state: DeadLetterIndex.State, _ then: @escaping () -> Void = {}) {
     let settlements = index.settle(items, as: state)
     pin()
+    onChanged(self)
     if !settlements.isEmpty { writer.feed(.itemsSettled(id, settlements)) }
     let request = writer.request { [self] _ in
       unpin()

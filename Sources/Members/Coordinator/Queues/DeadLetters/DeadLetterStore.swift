@@ -12,7 +12,7 @@ import Loop
 final class DeadLetterStore {
   private let registry: BatchRegistry
   private let journal: Journal
-  private let keep: Retention
+  private let batchRetention: BatchRetention
   private let uptime: CumulativeUptime
   private let log: Log
   private let loop: EventLoop
@@ -24,7 +24,7 @@ final class DeadLetterStore {
   private var deletedSegments: Set<UUIDv7> = []
   /// The segments whose logs remain although their queue was removed.
   private var orphans: Set<UUIDv7> = []
-  /// Decides which logs of deleted segments to drop because they exceed the limits on age and size.
+  /// Counts the logs' dead letters, and decides which logs of deleted segments have expired.
   private(set) var retention: DeadLetterRetention
   /// Logs that are no longer needed. They are deleted a bounded number at a time.
   private var garbage = FIFO<DeadLetterLog>()
@@ -37,22 +37,25 @@ final class DeadLetterStore {
   var onDropped: (DeadLetterLogName, _ count: Int, _ cause: String) -> Void = { _, _, _ in }
 
   init(
-    _ registry: BatchRegistry, _ journal: Journal, _ keep: Retention, _ uptime: CumulativeUptime, log: Log,
-    on loop: EventLoop
+    _ registry: BatchRegistry, _ journal: Journal, _ batchRetention: BatchRetention, _ uptime: CumulativeUptime,
+    log: Log, on loop: EventLoop
   ) {
     self.registry = registry
     self.journal = journal
-    self.keep = keep
+    self.batchRetention = batchRetention
     self.uptime = uptime
     self.log = log
     self.loop = loop
-    retention = DeadLetterRetention(keepBytes: keep.bytes, age: keep.age.inNanoseconds / 1_000_000)
+    retention = DeadLetterRetention(age: batchRetention.policy.ageInMilliseconds)
   }
 
   subscript(segment: UUIDv7) -> DeadLetterLog? { logs[segment] }
   var all: some Collection<DeadLetterLog> { logs.values }
 
   func logs(of queue: UUIDv7) -> [DeadLetterLog] { (segmentsByQueue[queue] ?? []).compactMap { logs[$0] } }
+
+  /// The number of the queue's dead letters that will soon expire.
+  func expiringSoon(in queue: UUIDv7) -> Int { retention.expiringSoon(in: queue, at: uptime.now) }
 
   /// Returns the segment's log, creating it if necessary.
   func open(_ name: DeadLetterLogName) -> DeadLetterLog {
@@ -74,13 +77,14 @@ final class DeadLetterStore {
   ) -> DeadLetterWalk<Value> {
     // A retry adds each piece (group of items read together) to the queue at once, so a piece must be much smaller than
     // a segment.
-    let pieceBytes = min(CoordinatorLimits.deadLetterPieceBytes, keep.bytes / 64)
+    let pieceBytes = min(CoordinatorLimits.deadLetterPieceBytes, max(1, batchRetention.limit.bytes / 64))
     return DeadLetterWalk(log, state, in: self, pieceBytes: pieceBytes, on: loop, select: select)
   }
 
   private func insert(_ log: DeadLetterLog) {
     logs[log.name.segment] = log
     segmentsByQueue[log.name.queue, default: []].insert(log.name.segment)
+    log.onChanged = { [weak self] in self?.review($0) }
     log.onUnpinned = { [weak self] in
       self?.review($0)
       self?.sweep()
@@ -125,8 +129,8 @@ final class DeadLetterStore {
         orphans.insert(segment)
       }
       deletedSegments.insert(segment)
-      review(log)
     }
+    for log in logs.values.sorted(by: { $0.index.copiedAt < $1.index.copiedAt }) { review(log) }
     sweep()
   }
 
@@ -135,6 +139,9 @@ final class DeadLetterStore {
   }
 
   // MARK: Deletion
+
+  /// Call this when the segment's queue has left it to retention.
+  func segmentReleased(_ id: UUIDv7) { if let log = logs[id] { review(log) } }
 
   /// Call this when the journal has finished deleting the batch.
   func batchErased(_ id: UUIDv7) {
@@ -168,14 +175,22 @@ final class DeadLetterStore {
     log.settle(items, as: .dismissed)
   }
 
-  /// Once a log's segment is deleted, either discards the log or makes it subject to the retention limits.
+  /// Discards a log that is no longer needed, or else records its state.
   private func review(_ log: DeadLetterLog) {
     let segment = log.name.segment
-    guard logs[segment] === log, deletedSegments.contains(segment) else { return }
-    retention.remove(log.name)
-    guard !log.isPinned else { return }
-    if log.index.pending == 0 || orphans.contains(segment) { return discard(log) }
-    retention.insert(log.name, bytes: log.byteCount, copiedAt: log.index.copiedAt)
+    guard logs[segment] === log else { return }
+    let mayDelete = deletedSegments.contains(segment) && !log.isPinned
+    let isNeeded = log.index.pending > 0 && !orphans.contains(segment)
+    guard isNeeded || !mayDelete else { return discard(log) }
+    // A log that only waits for its segment's deletion takes no quota if retention may delete that segment.
+    let bytes = isNeeded || batchRetention.isPinned(segment) ? log.byteCount : 0
+    record(
+      log.name, .init(pending: log.index.pending, bytes: bytes, copiedAt: log.index.copiedAt, mayExpire: mayDelete))
+  }
+
+  private func record(_ name: DeadLetterLogName, _ state: DeadLetterRetention.Log?) {
+    retention.update(name, state)
+    journal.deadLetterBytes = retention.bytes
   }
 
   /// Forgets a log, and queues it for deletion by `sweep`.
@@ -186,16 +201,17 @@ final class DeadLetterStore {
     if segmentsByQueue[name.queue]?.isEmpty == true { segmentsByQueue[name.queue] = nil }
     deletedSegments.remove(name.segment)
     orphans.remove(name.segment)
+    record(name, nil)
     garbage.append(log)
   }
 
-  /// Deletes the logs that are no longer needed, and those that exceed the retention limits (`--keep`).
+  /// Deletes the logs that are no longer needed, and those that are older than `--keep` allows.
   func sweep() {
     for _ in 0..<CoordinatorLimits.maxDeletionsPerTurn {
       if let log = garbage.popFirst() {
         log.remove()
-      } else if let (name, cause) = retention.nextDrop(at: uptime.now) {
-        drop(name, cause)
+      } else if let name = retention.nextExpired(at: uptime.now), let log = logs[name.segment] {
+        expire(log)
       } else {
         return
       }
@@ -204,14 +220,11 @@ final class DeadLetterStore {
     sweepTimer = loop.schedule(after: CoordinatorLimits.retentionStep) { [weak self] in self?.sweep() }
   }
 
-  /// Drops a log that exceeds the retention limits. A pinned log (one that is in use) is skipped, and is considered
-  /// again when it is unpinned.
-  private func drop(_ name: DeadLetterLogName, _ cause: DeadLetterRetention.Cause) {
-    retention.remove(name)
-    guard let log = logs[name.segment], !log.isPinned else { return }
+  /// Drops an expired log. One that has been pinned since (is in use) is considered again when it is unpinned.
+  private func expire(_ log: DeadLetterLog) {
+    guard !log.isPinned else { return review(log) }
     discard(log)
-    let text = cause == .age ? "they are older than --keep allows" : "dead letters exceed their share of --keep"
-    onDropped(name, log.index.pending, text)
+    onDropped(log.name, log.index.pending, "they are older than --keep allows")
   }
 
   func close() { sweepTimer?.cancel() }

@@ -60,9 +60,11 @@ final class DeadLetters {
 
   /// The number of pending dead letters, including failed tasks that are not copied to a log yet.
   func count(in chain: QueueChain) -> Int {
-    store.logs(of: queue).reduce(0) { $0 + $1.index.pending }
-      + chain.segments.reduce(0) { $0 + copier.uncopied(in: $1) }
+    store.retention.pending(in: queue) + chain.segments.reduce(0) { $0 + copier.uncopied(in: $1) }
   }
+
+  /// The size of the logs that count toward the storage quota.
+  var bytes: Int { store.retention.bytes(of: queue) }
 
   /// The segments that have pending dead letters, oldest first, including deleted segments. `through` is the sequence
   /// number of the last result to consider.

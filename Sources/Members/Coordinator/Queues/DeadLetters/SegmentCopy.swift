@@ -71,7 +71,7 @@ final class SegmentCopy: @unchecked Sendable {
   private func append(_ items: [ArraySlice<UInt8>], through seq: Int) {
     // If the segment was deleted in the meantime, its tasks would wrongly appear to be corrupt.
     guard registry.contains(segment.id) else { return done(.unreadable) }
-    if let failure = journal.engine.failure { return done(.noSpace(failure)) }
+    if let failure = journal.reserveFailure { return done(.noSpace(failure)) }
     log.append(items, through: seq, at: uptime.now) { [self] problem in
       if let problem { done(problem) } else { loop.execute { self.run() } }
     }

@@ -9,7 +9,8 @@ extension Cluster {
   ///
   /// ```swift
   /// let queue = cluster.queue("pages")
-  /// try await queue.create(hold: true)
+  /// try await queue.create()
+  /// try await queue.acknowledge("")
   /// try await queue.add(length, Page(url: "http://example.net/"))
   /// for try await page in queue.pages(of: length) {
   ///   for result in page.results { print(try result.value) }
@@ -39,7 +40,7 @@ extension Cluster {
     ///
     /// The options after `hold` apply to each task that does not set its own, as in `Cluster.submit`.
     ///
-    /// - Parameter hold: Whether the queue keeps results until they are acknowledged.
+    /// - Parameter hold: Whether the queue keeps results even while it has no cursor, and deletes acknowledged ones.
     public func create(
       hold: Bool = false, attempts: Int? = nil, timeout: Duration? = nil, limit: String? = nil, key: String? = nil
     ) async throws {
@@ -106,10 +107,14 @@ extension Cluster {
       Pages(queue: self, cursor: cursor, follows: follow, decode: definition.decodeValue)
     }
 
-    /// Allows a queue that was created with `hold` to delete the results up to `cursor`. Acknowledge every page, even
-    /// an empty one, because a coordinator forgets acknowledgements when it restarts.
-    public func acknowledge(_ cursor: String) async throws {
-      try await connection.run { try await QueueClient($0, name: validName).acknowledge(cursor) }
+    /// Makes the queue keep the results after `cursor` for a consumer, and lets it delete the earlier ones. Begin with
+    /// the cursor that you start from, and then acknowledge every page, even an empty one.
+    ///
+    /// - Parameters:
+    ///   - cursor: The `cursor` of the last page that was processed, or `""` before the first one.
+    ///   - name: Identifies the consumer. Each one needs a name of its own.
+    public func acknowledge(_ cursor: String, name: String = "default") async throws {
+      try await connection.run { try await QueueClient($0, name: validName).acknowledge(cursor, name: name) }
     }
 
     private func add<Elements: Sequence>(
