@@ -208,7 +208,7 @@ def test_a_batch_settles_its_tasks_even_if_it_displaces_their_segment(cluster):
     queue.settle()
     until(lambda: stored(main)["finished"] > 100_000)
     # Running batches leave space for the segment, but not for its tasks a second time.
-    ballast = {**LATE, "args": "x" * (KEEP - sum(stored(main).values()) - 30_000)}
+    ballast = {**LATE, "args": "x" * (KEEP - sum(stored(main).values()) - 54_000)}
     assert post(main, "/batches", {"tasks": [ballast]})[0] == 202
     shop.is_down = False
     command(main, "retry", segment)
