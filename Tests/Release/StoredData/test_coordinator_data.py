@@ -26,7 +26,7 @@ STORE, TAG = ("--store", "files=store"), ("--tag", "zone=eu")
 # These depend on the nodes or on the present time.
 UNSTORED = {"missing_task_types", "waiting", "waiting_for", "blocked_by", "problems"}
 UNSTORED |= {"next_at", "oldest_task_s", "rate_per_s", "eta_s"}
-# A restart forgets acknowledgements.
+# Before 0.8.0, a restart forgot acknowledgements.
 UNSTORED |= {"unacknowledged_bytes"}
 
 
@@ -124,7 +124,14 @@ def stored_part(document):
 
 
 def assert_documents_are_unchanged(main, notes):
-    assert stored_part(documents(main, notes["batch"])) == stored_part(notes["documents"])
+    found, stored = stored_part(documents(main, notes["batch"])), stored_part(notes["documents"])
+    if "cursors" not in (queue := stored["/queues/q"]):
+        # Before 0.8.0, a queue stored no cursors, and each segment counted as 12 KiB less.
+        queue["cursors"] = []
+        for segment in queue["segments"]:
+            segment["bytes"] += 12 << 10
+            queue["bytes"] += 12 << 10
+    assert found == stored
     assert main.results(notes["batch"]) == notes["results"]
 
 
