@@ -62,6 +62,8 @@ enum CoordinatorLimits {
   static let deadLetterPieceBytes = 512 << 10
   /// The number of segments whose failed tasks are copied to dead letters concurrently in the background.
   static let segmentsCopiedAtOnce = 2
+  /// While all dead letters take less than this, a request may copy more of them even at the storage limit.
+  static let exemptDeadLetterBytes = 1 << 20
   /// How long a request waits for one segment's failed tasks to be copied, or for dead letters to be durably marked as
   /// retried or discarded.
   static let deadLetterWait: Duration = .seconds(60)

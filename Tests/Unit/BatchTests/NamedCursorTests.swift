@@ -112,6 +112,15 @@ import Testing
     #expect(queue.release().isEmpty && queue.release(at: Queue.now + 3) == (holds ? [] : [1, 2]))
   }
 
+  @Test("a cursor whose results were deleted does not become a new one, which could never advance")
+  func expired() throws {
+    var queue = Queue(segments: 3)
+    let cursor = queue.chain.oldestCursor
+    queue.chain.remove(1)
+    #expect(throws: QueueChain.CursorError.self) { try queue.chain.acknowledge(cursor, as: "c", at: Queue.now) }
+    #expect(queue.chain.cursors.isEmpty)
+  }
+
   @Test("a queue has at most 100 cursors, and those continue")
   func limit() throws {
     var queue = Queue(segments: 1)

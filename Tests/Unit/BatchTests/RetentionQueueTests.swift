@@ -10,14 +10,17 @@ import Testing
     init(headroom: Int = .max) { queue = RetentionQueue(limit: 100, headroom: headroom) }
 
     /// Adds a finished batch. IDs descend with `time`, so that ID order never matches the order of finishing.
-    func end(at time: Int64, bytes: Int, streams: Int = 0, awaitsCallback: Bool = false, isRead: Bool = false)
+    func end(
+      at time: Int64, bytes: Int, streams: Int = 0, awaitsCallback: Bool = false,
+      state: RetentionQueue.ReadState = .unread
+    )
       -> UUIDv7
     {
       let id = UUIDv7(at: Timestamp(milliseconds: 1_000 - time), random: 0, 0)
       var reads = RetentionQueue.Reads()
       reads.streams = streams
       batches[id] = RetentionQueue.Usage(bytes: bytes, reads: reads, awaitsCallback: awaitsCallback)
-      queue.recordEnd(of: id, at: time, unreadBytes: isRead ? nil : bytes)
+      queue.recordEnd(of: id, at: time, bytes: bytes, state)
       return id
     }
 
@@ -33,8 +36,8 @@ import Testing
       return ids
     }
 
-    func deleteOldestRead() -> UUIDv7? {
-      let id = queue.oldestRead { batches[$0] }
+    func deleteOldestRead(at now: Int64 = 100_000, graceBytes: Int = 10) -> UUIDv7? {
+      let id = queue.oldestRead(at: now, graceBytes: graceBytes) { batches[$0] }
       if let id { delete(id) }
       return id
     }
@@ -48,7 +51,7 @@ import Testing
   @Test("unread batches are skipped while they take less than half, unless running ones need their space")
   func skipsUnread() {
     let store = Store()
-    let ids = (1...4).map { store.end(at: $0, bytes: 20, isRead: $0 == 4) }
+    let ids = (1...4).map { store.end(at: $0, bytes: 20, state: $0 == 4 ? .read : .unread) }
     store.queue.recordSubmission(at: 5)
     #expect(store.queue.protectedBytes == 50)
     #expect((0..<2).map { _ in store.decide(101) } == [.delete(ids[0]), .delete(ids[3])])
@@ -73,12 +76,29 @@ import Testing
   func smallDisk() {
     let store = Store()
     let unread = store.end(at: 1, bytes: 90)
-    let busy = store.end(at: 2, bytes: 1, streams: 1, isRead: true)
+    let busy = store.end(at: 2, bytes: 1, streams: 1, state: .read)
     let read = (3...4).map { store.end(at: $0, bytes: 1) }
     for id in read.reversed() { store.queue.recordRead(of: id) }
     #expect((0..<3).map { _ in store.deleteOldestRead() } == read + [nil])
     store.batches[busy] = RetentionQueue.Usage(bytes: 1)
     #expect(store.deleteOldestRead() == busy && store.expire(at: 10) == [unread])
+  }
+
+  @Test("a small disk spares the latest batches that were just read, but no segment, and nothing if it is full")
+  func grace() {
+    let store = Store()
+    let ids = zip(1..., [50, 6, 6, 50]).map { store.end(at: $0, bytes: $1, state: .read) }
+    store.batches[ids[3]] = RetentionQueue.Usage(bytes: 50, isSegment: true)
+    #expect((0..<3).map { _ in store.deleteOldestRead(at: 10) } == [ids[3], ids[0], nil])
+    #expect(store.deleteOldestRead(at: RetentionQueue.blocksFor + 2) == ids[1])
+    #expect(store.deleteOldestRead(at: 10) == nil && store.deleteOldestRead(at: 10, graceBytes: 0) == ids[2])
+  }
+
+  @Test("a batch from before a restart is skipped like an unread one, but refuses no new work")
+  func unknown() {
+    let store = Store()
+    let ids = [store.end(at: 1, bytes: 40, state: .unknown), store.end(at: 2, bytes: 40, state: .read)]
+    #expect(store.queue.protectedBytes == 0 && store.decide(101) == .delete(ids[1]) && store.deleteOldestRead() == nil)
   }
 
   @Test("batches are deleted in the order in which they finished, those with a pending webhook last")

@@ -57,6 +57,10 @@ struct UsableSizeTests {
         _ = try await coordinator.done(paths[paths.count - 1])
       }
       #expect(try await coordinator.get("\(paths[1])/results").lines.count == 1)
+      // These requests reach the end of a batch without its results.
+      for query in ["after=1", "order=index&from=1", "status=ok"] {
+        #expect(try await coordinator.get("\(paths[0])/results?\(query)").body.isEmpty)
+      }
       let retry = try await coordinator.expect(202, "POST", "\(paths[2])/retry")
       paths.append("/batches/\(retry["id"]?.string ?? "")")
       _ = try await coordinator.done(paths[3])
@@ -66,7 +70,28 @@ struct UsableSizeTests {
       try await coordinator.until { coordinator.service.registry.count <= 2 }
       try await coordinator.expect(507, "POST", "/batches", #"{"tasks":[{"task":"echo"}]}"#)
       for (path, status) in zip(paths, [200, 404, 404, 200]) { try await coordinator.expect(status, "GET", path) }
-      #expect(coordinator.service.retention.usage.isFillingUp)
+      #expect(coordinator.service.retention.takenShare > 0.8)
+    }
+  }
+
+  @Test("listing the dead letters of a queue with a stuck cursor does not fill the disk with their copies")
+  func earlyCopies() async throws {
+    try await Self.run { coordinator, _ in
+      try coordinator.node("n1") { shard in
+        for task in shard.tasks { shard.fail(task, #"{"code":"dns","message":"no such host","retryable":false}"#) }
+        shard.end()
+      }
+      try await coordinator.expect(201, "PUT", "/queues/q", "{}")
+      try await coordinator.expect(200, "POST", "/queues/q/ack", #"{"cursor":""}"#)
+      var accepted = 0
+      while try await coordinator.send("POST", "/queues/q/tasks", body: Self.tasks).status == 202 {
+        accepted += 1
+        _ = try await coordinator.wait(for: "/queues/q") { $0["error"]?.int == accepted }
+      }
+      let errors = try await coordinator.expect(200, "GET", "/queues/q/errors")
+      let unavailable = try #require(errors["unavailable"]?.int)
+      #expect(errors["failed"]?.int == accepted - unavailable && unavailable > accepted / 2)
+      #expect(coordinator.service.retention.takenShare < 1.2)
     }
   }
 

@@ -39,7 +39,7 @@ class Consumer:
         except Refusal as refusal:
             if refusal.code == "cursor_gone":
                 raise self._cursor_gone(refusal) from None
-            if refusal.code == "bad_request" and self._file:
+            if refusal.code == "bad_request" and self._file and self._cursor:
                 raise self._file.not_a_cursor() from None
             raise
 

@@ -29,13 +29,20 @@ package struct RetentionQueue: Sendable {
     let reads: Reads
     /// Whether the batch's webhook has not been delivered yet.
     let awaitsCallback: Bool
+    /// Whether the batch belongs to a queue, whose consumers need nothing more once they have acknowledged it.
+    let isSegment: Bool
 
-    package init(bytes: Int, reads: Reads = Reads(), awaitsCallback: Bool = false) {
+    package init(bytes: Int, reads: Reads = Reads(), awaitsCallback: Bool = false, isSegment: Bool = false) {
       self.bytes = bytes
       self.reads = reads
       self.awaitsCallback = awaitsCallback
+      self.isSegment = isSegment
     }
   }
+
+  /// Whether a client has read a batch. That is `unknown` for a batch that finished before a restart, which then counts
+  /// as unread, but refuses no new work.
+  package enum ReadState: Sendable { case read, unread, unknown }
 
   /// `fits` means that nothing has to be deleted. `full` means that the limit is exceeded but no batch can be deleted.
   package enum Decision: Equatable, Sendable {
@@ -64,6 +71,8 @@ package struct RetentionQueue: Sendable {
 
   /// The total size of the finished batches that are unread.
   package private(set) var unreadBytes = 0
+  /// The part of `unreadBytes` whose state is `unknown`.
+  private var unknownBytes = 0
   /// The retention limit, in bytes.
   private let limit: Int
   /// The maximum number of bytes of the largest spared batch that do not count toward `limit`.
@@ -72,7 +81,7 @@ package struct RetentionQueue: Sendable {
   /// after its batch has been read, and is then ignored.
   private var readQueue = MinHeap<Entry>()
   private var unreadQueue = MinHeap<Entry>()
-  private var unread: [UUIDv7: (endedAt: Int64, bytes: Int)] = [:]
+  private var unread: [UUIDv7: (endedAt: Int64, bytes: Int, isUnknown: Bool)] = [:]
   private var spared: [Entry] = []
   /// The batches that are due for deletion, but had a webhook or a result stream in progress when they were examined.
   private var deferred: [Entry] = []
@@ -87,11 +96,11 @@ package struct RetentionQueue: Sendable {
 
   package mutating func recordSubmission(at now: Int64) { submittedAt = max(submittedAt, now) }
 
-  /// - Parameter unreadBytes: the batch's size, or nil if it has been read.
-  package mutating func recordEnd(of id: UUIDv7, at time: Int64, unreadBytes bytes: Int?) {
-    if let bytes {
-      unread[id] = (time, bytes)
+  package mutating func recordEnd(of id: UUIDv7, at time: Int64, bytes: Int, _ state: ReadState) {
+    if state != .read {
+      unread[id] = (time, bytes, state == .unknown)
       unreadBytes += bytes
+      if state == .unknown { unknownBytes += bytes }
     }
     enqueue(Entry(endedAt: time, id: id))
   }
@@ -103,10 +112,14 @@ package struct RetentionQueue: Sendable {
     if !(spared + deferred).contains(where: { $0.id == id }) { enqueue(Entry(endedAt: endedAt, id: id)) }
   }
 
-  package mutating func recordDeletion(of id: UUIDv7) { unreadBytes -= unread.removeValue(forKey: id)?.bytes ?? 0 }
+  package mutating func recordDeletion(of id: UUIDv7) {
+    guard let batch = unread.removeValue(forKey: id) else { return }
+    unreadBytes -= batch.bytes
+    if batch.isUnknown { unknownBytes -= batch.bytes }
+  }
 
   /// The size of the unread batches that new work must not displace.
-  package var protectedBytes: Int { min(unreadBytes, limit / 2) }
+  package var protectedBytes: Int { min(unreadBytes - unknownBytes, limit / 2) }
 
   /// Removes the entries of batches that were already deleted by other means.
   package mutating func compact(keeping exists: (UUIDv7) -> Bool) {
@@ -146,14 +159,24 @@ package struct RetentionQueue: Sendable {
   }
 
   /// The batch to delete if the disk is smaller than the limit: the oldest one that has been read and is not in use.
-  package mutating func oldestRead(_ lookup: Lookup) -> UUIDv7? {
-    while let entry = readQueue.first, !isIdle(entry, lookup) {
+  ///
+  /// - Parameter graceBytes: results count as read once they are sent, but their client may still need the batch. So a
+  ///   batch is spared for `blocksFor`, until the later ones that are spared take this much.
+  package mutating func oldestRead(at now: Int64, graceBytes: Int, _ lookup: Lookup) -> UUIDv7? {
+    func isFresh(_ entry: Entry) -> Bool {
+      lookup(entry.id).map { !$0.isSegment && entry.idleTime($0, at: now) < Self.blocksFor } ?? false
+    }
+    spared.removeAll { lookup($0.id) == nil }
+    while let entry = readQueue.first, !isIdle(entry, lookup) || isFresh(entry) && spared.count < Self.maxSpared {
       _ = readQueue.removeFirst()
-      deferred.append(entry)
+      if isIdle(entry, lookup) { spared.append(entry) } else { deferred.append(entry) }
     }
     deferred.removeAll { lookup($0.id) == nil }
     let examined = (spared + deferred).filter { !isUnread($0) && isIdle($0, lookup) }
-    return (examined + [readQueue.first].compactMap(\.self)).min()?.id
+    let candidates = (examined + [readQueue.first].compactMap(\.self)).sorted()
+    if let entry = candidates.first(where: { !isFresh($0) }) { return entry.id }
+    let laterBytes = candidates.dropFirst().reduce(0) { $0 + (lookup($1.id)?.bytes ?? 0) }
+    return laterBytes >= graceBytes || !readQueue.isEmpty ? candidates.first?.id : nil
   }
 
   /// Returns up to `count` batches that finished before `time`. The caller must delete them.

@@ -285,7 +285,12 @@ package struct QueueChain: Sendable {
   /// Records that the consumer with this name has processed the results up to the cursor.
   package mutating func acknowledge(_ cursor: QueueCursor, as name: String, at now: Int64) throws(CursorError) {
     try validate(of: cursor)
-    guard cursors[name] != nil || cursors.count < NamedCursor.maxPerQueue else { throw .tooMany }
+    if cursors[name] == nil {
+      // A consumer whose cursor has expired cannot read, so it would hold its results forever.
+      var probe = cursor
+      _ = try nextRead(&probe)
+      guard cursors.count < NamedCursor.maxPerQueue else { throw .tooMany }
+    }
     guard cursors[name]?.position.hasSameSegments(as: cursor) != true else {
       cursors[name]?.position = cursor
       return

@@ -43,12 +43,13 @@ final class AdditionQuota {
   func refusal(instance: String, fix: String) -> Problem {
     let limit = retention.limit
     let hasUnread = retention.protectedBytes > limit.bytes / 64
-    let unread = hasUnread ? ["Unread batches count too: read their results, or purge them"] : []
+    let unread = "Unread batches count too: `ignareo batches` lists them, and `ignareo results ID` reads one"
+    let advice = retention.adviceOnQueues() + (hasUnread ? [unread] : [])
     return Problem(
       status: 503, code: "full", title: "The storage limit is nearly reached; nothing was stored",
       detail: "Running batches and pools, with the results that they will still write, would exceed 15/16 of "
-        + "\(limit.name). Retry when tasks have finished, \(limit.remedy), or \(fix).",
+        + "\(limit.name).",
       instance: instance, retryAfter: 10
-    ).adding(retention.adviceOnQueues() + unread)
+    ).adding(advice + ["\(advice.isEmpty ? "Retry" : "Or retry") when tasks have finished, \(limit.remedy), or \(fix)"])
   }
 }

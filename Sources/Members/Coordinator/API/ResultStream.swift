@@ -27,13 +27,6 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     var endsWithSummary = false
   }
 
-  private enum Position {
-    /// The results up to this `seq` were written.
-    case seq(Int)
-    /// The results below this index were written.
-    case index(Int)
-  }
-
   /// If the average line is at most this long, the lines are joined into one write. Longer lines are not worth the
   /// copy.
   private static let joinedLineBytes = 8 << 10
@@ -52,7 +45,9 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private let selection: ResultSelection
   private let follows: Bool
   private let endsWithSummary: Bool
-  private var position: Position
+  private var position: ReadProgress.Position
+  /// Whether the stream omits no result that has not been sent before, so that its end makes the batch read.
+  private let isGapless: Bool
   private var hasEnded = false
   /// Whether `pump` is on the stack. It prevents recursion when a read completes synchronously.
   private var isPumping = false
@@ -85,6 +80,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
       case .completion(let after): .seq(after)
       case .index(let first): .index(first)
       }
+    let skipsRunningTasks = if case .index = position { !follows && batch.outcome == nil } else { false }
+    isGapless = selection.statuses == nil && !skipsRunningTasks && batch.readProgress.reaches(position)
   }
 
   func start(headers: HTTPHeaders = [:], sendsHeartbeats: Bool = false) {
@@ -257,14 +254,14 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private func write(_ pieces: [ArraySlice<UInt8>]) {
     isReading = false
     for piece in pieces { exchange.write(piece) }
+    if isGapless { batch.readProgress.advance(to: position) }
     exchange.endReservation()
     if !isPumping { pump() }
   }
 
   /// Ends the response normally.
   private func finish() {
-    // A stream with a status filter does not count, because its client has not seen every result.
-    if batch.outcome != nil, selection.statuses == nil { retention.recordRead(of: batch) }
+    if batch.outcome != nil, isGapless { retention.recordRead(of: batch) }
     if endsWithSummary, batch.outcome != nil {
       var writer = JSONWriter()
       writer.object { $0.member("summary") { renderer.write(batch, into: &$0) } }

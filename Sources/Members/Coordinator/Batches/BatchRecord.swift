@@ -78,8 +78,7 @@ final class BatchRecord {
   var callback: CallbackState?
   /// How clients have read the results, which retention considers before deleting the batch.
   var reads = RetentionQueue.Reads()
-  /// Whether a client has read the results to their end, which it may do before retention learns of that end.
-  var wasRead = false
+  var readProgress = ReadProgress()
   private var followers: [ObjectIdentifier: any BatchFollower] = [:]
 
   /// Tasks that have ended but whose results are not durable yet. Clients still see them as running.

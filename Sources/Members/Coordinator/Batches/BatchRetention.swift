@@ -50,6 +50,11 @@ final class BatchRetention: BatchObserver {
   /// The size of the unread batches that retention does not delete for the sake of new work.
   var protectedBytes: Int { limit.isDisk ? queue.unreadBytes : queue.protectedBytes }
 
+  /// The part of `limit` that new work cannot have.
+  var takenShare: Double {
+    Double(journal.activeFootprint.stored + journal.deadLetterBytes + protectedBytes) / Double(limit.bytes)
+  }
+
   /// The error for new work while `freeSpace` returns false.
   var refusal: Problem { Problem.full.adding(adviceOnQueues()) }
 
@@ -64,10 +69,10 @@ final class BatchRetention: BatchObserver {
     // times do not survive a restart, so assume one 1 ms before each restored batch's end. As a result, only the batch
     // that ended last counts as having ended after the latest submission.
     queue.recordSubmission(at: min(endedAt, uptime.now) - 1)
-    recordEnd(of: batch.id)
+    recordEnd(of: batch.id, .unknown)
   }
 
-  func batchEnded(_ batch: BatchRecord) { recordEnd(of: batch.id) }
+  func batchEnded(_ batch: BatchRecord) { recordEnd(of: batch.id, batch.readProgress.isComplete ? .read : .unread) }
 
   func batchRemoved(_ removal: inout BatchRemoval) {
     pinned.remove(removal.id)
@@ -81,21 +86,20 @@ final class BatchRetention: BatchObserver {
   func isPinned(_ id: UUIDv7) -> Bool { pinned.contains(id) }
 
   /// Treats a segment like any other batch from now on.
-  ///
-  /// - Parameter isRead: whether its queue has released it.
-  func unpin(_ id: UUIDv7, isRead: Bool) { if pinned.remove(id) != nil { recordEnd(of: id, isRead: isRead) } }
+  func unpin(_ id: UUIDv7, as state: RetentionQueue.ReadState) {
+    if pinned.remove(id) != nil { recordEnd(of: id, state) }
+  }
 
   /// Records that a client has read an ended batch to its end.
   func recordRead(of batch: BatchRecord) {
-    batch.wasRead = true
+    batch.readProgress.isComplete = true
     queue.recordRead(of: batch.id)
   }
 
-  private func recordEnd(of id: UUIDv7, isRead: Bool = false) {
+  private func recordEnd(of id: UUIDv7, _ state: RetentionQueue.ReadState) {
     guard !pinned.contains(id), let time = registry.endTime(of: id) else { return }
     // A retried batch must not outlive its retries, which are the only record that it was retried.
-    let isRead = isRead || registry[id]?.wasRead == true || retries.hasRetries(id)
-    queue.recordEnd(of: id, at: time, unreadBytes: isRead ? nil : registry.storedBytes(of: id))
+    queue.recordEnd(of: id, at: time, bytes: registry.storedBytes(of: id), retries.hasRetries(id) ? .read : state)
   }
 
   /// A batch's stored size, its readers, and whether its webhook is still pending. Nil if it has been deleted.
@@ -103,7 +107,9 @@ final class BatchRetention: BatchObserver {
     guard registry.contains(id) else { return nil }
     let bytes = registry.storedBytes(of: id)
     guard let batch = registry[id] else { return RetentionQueue.Usage(bytes: bytes) }
-    return RetentionQueue.Usage(bytes: bytes, reads: batch.reads, awaitsCallback: batch.callback?.isPending == true)
+    return RetentionQueue.Usage(
+      bytes: bytes, reads: batch.reads, awaitsCallback: batch.callback?.isPending == true,
+      isSegment: batch.manifest.kind.isSegment)
   }
 
   // MARK: Size
@@ -120,7 +126,8 @@ final class BatchRetention: BatchObserver {
     defer { logDropped(dropped, "the size limit of \(limit.name) was reached") }
     while journal.byteCount > limit.bytes, dropped < CoordinatorLimits.maxDeletionsPerTurn {
       guard !dropUsedUpPool() else { continue }
-      let read = limit.isDisk ? queue.oldestRead(usage(of:)) : nil
+      let graceBytes = journal.engine.failure == .full ? 0 : limit.bytes / 16
+      let read = limit.isDisk ? queue.oldestRead(at: uptime.now, graceBytes: graceBytes, usage(of:)) : nil
       switch read.map(RetentionQueue.Decision.delete) ?? decide(bytes: journal.byteCount) {
       case .fits: return true
       case .full: return false

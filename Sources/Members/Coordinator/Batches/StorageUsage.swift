@@ -18,10 +18,6 @@ struct StorageUsage {
     finished = journal.byteCount - running
   }
 
-  var runningShare: Double { Double(running) / Double(max(1, limit)) }
-  /// Whether undeletable data takes up most of the limit. The alert rules for Prometheus have the same threshold.
-  var isFillingUp: Bool { runningShare > 0.8 }
-
   func write(into metrics: inout MetricsWriter) {
     metrics.gauge("ignareo_storage_limit_bytes", "The size in --keep, or the usable disk space if that is less.", limit)
     metrics.gauge("ignareo_stored_bytes", "Size of batches and pools. Retention may delete only `finished` ones.") {

@@ -15,6 +15,8 @@ final class ProblemWatch {
   private static let maxListed = 100
   /// The limit on problems in each frame of the event stream. It is low because a frame is sent every second.
   private static let maxStreamed = 10
+  /// The alert rules for Prometheus have the same threshold.
+  private static let storageWarningShare = 0.8
 
   private let dispatcher: Dispatcher
   private let retention: BatchRetention
@@ -87,19 +89,22 @@ final class ProblemWatch {
     }
     let usage = retention.usage
     wasFull = retention.refusesBatches()
-    guard wasFull || usage.isFillingUp else { return problems }
+    let share = retention.takenShare
+    guard wasFull || share > Self.storageWarningShare else { return problems }
     let limit = retention.limit
-    let advice = retention.adviceOnQueues()
-    let message =
+    let finding =
       wasFull
-      ? "new batches are refused, because running or unread batches and pools use all of --keep. Read or cancel a "
-        + "batch, drop an unused pool, or raise --keep"
-      : "\(limit.isDisk ? "running or unread" : "running") batches and pools use "
-        + "\(Int(min(1, usage.runningShare) * 100))% of \(limit.name). Close long-lived ones, or \(limit.remedy)"
+      ? "new batches are refused, because running or unread batches and pools use all of --keep"
+      : "running or unread batches and pools use \(Int(min(1, share) * 100))% of \(limit.name)"
+    let fix =
+      wasFull
+      ? "Read or cancel a batch, drop an unused pool, or raise --keep"
+      : "Close long-lived ones, read finished ones, or \(limit.remedy)"
+    let message = finding.adding(retention.adviceOnQueues() + [fix])
     problems.append(
       ClusterProblem(
         wasFull ? .storageFull : .storage, wasFull ? .error : .warning, of: .cluster,
-        message: message.adding(advice), fields: usage.write))
+        message: message, fields: usage.write))
     return problems
   }
 

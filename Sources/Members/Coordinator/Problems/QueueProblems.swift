@@ -75,8 +75,8 @@ struct QueueProblems {
     case .segments:
       "too many of its segments still have tasks. Let them finish; \(QueueProblem.oldestSegmentHint(of: queue))"
     case .storage:
-      "running or unread batches, pools and queues fill the storage. Let some finish or cancel them, or \(limit.remedy)"
-        .adding(storageAdvice)
+      "running or unread batches, pools and queues fill the storage"
+        .adding(storageAdvice + ["Let running ones finish or cancel them, or \(limit.remedy)"])
     }
   }
 

@@ -20,10 +20,12 @@ enum QueueAdvice {
   static func onSlowestCursor(of queue: QueueRecord) -> [String] {
     guard let (name, unread) = queue.chain.slowestCursor else { return [] }
     let cursor = Shell.quoted(name)
-    return [
-      "The slowest cursor of queue \(queue.name) is \(cursor), with \(unread.counted("unread result"))",
-      "Run its consumer, or give up those results with `ignareo queue \(queue.name) forget \(cursor)`",
-    ]
+    // Without a cursor, a queue with `hold` keeps everything.
+    let fix =
+      queue.chain.holdsResults && queue.chain.cursors.count == 1
+      ? "Run its consumer. `ignareo queue \(queue.name) forget \(cursor)` leaves its results to the next one"
+      : "Run its consumer, or give up those results with `ignareo queue \(queue.name) forget \(cursor)`"
+    return ["The slowest cursor of queue \(queue.name) is \(cursor), with \(unread.counted("unread result"))", fix]
   }
 
   private static func onDeadLetters(of queue: QueueRecord) -> [String] {

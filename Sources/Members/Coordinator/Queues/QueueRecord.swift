@@ -215,7 +215,7 @@ final class QueueRecord: BatchFollower {
   func detachSegment(_ number: Int) {
     guard let id = chain[number]?.id else { return }
     unfollow(id)
-    retention.unpin(id, isRead: false)
+    retention.unpin(id, as: .unknown)
     remove(number)
   }
 
@@ -418,7 +418,7 @@ final class QueueRecord: BatchFollower {
     let limit = chain.holdsResults ? CoordinatorLimits.maxDeletionsPerTurn : .max
     let released = chain.release(upTo: limit, at: now, where: deadLetters.copier.mayRelease)
     for id in released {
-      if chain.holdsResults { registry.remove(id) } else { retention.unpin(id, isRead: true) }
+      if chain.holdsResults { registry.remove(id) } else { retention.unpin(id, as: .read) }
       deadLetters.store.segmentReleased(id)
     }
     updateAccount()

@@ -12,6 +12,9 @@ import Net
 ///
 /// Guarded by: the loop's thread. The running scan keeps this object alive.
 final class DeadLetterRemoval {
+  private static let unavailableReason =
+    "Their segments or logs cannot be read or copied now. If the storage is full, run the queue's consumers first."
+
   private let queue: QueueRecord
   private let exchange: HTTPExchange
   /// Reports whether another coordinator has taken over, which stops the scan.
@@ -153,7 +156,7 @@ final class DeadLetterRemoval {
       guard remaining > 0 || interruption != nil || failure != nil else { return }
       // An interrupted scan has not counted all selected dead letters, so report the queue's total instead.
       $0.member("left", interruption == nil ? remaining : queue.deadLetterCount)
-      let unreadable = unavailable > 0 ? "Their segments or logs cannot be read or copied now." : nil
+      let unreadable = unavailable > 0 ? Self.unavailableReason : nil
       let lost = "Their tasks are invalid or lost, so they can only be discarded."
       $0.member("reason", interruption.map { "\($0.title)." } ?? failure?.detail ?? unreadable ?? lost)
     }

@@ -57,9 +57,9 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
   private func updateNext() {
     guard let (id, through) = segments.popFirst() else { return finish(nil) }
     if let stopReason { return finish(stopReason) }
-    deadLetters.copier.update(id, through: through) { [self] problem in
-      // The update failed, so count the failures that were not copied to the log.
-      if problem != nil { unavailable += deadLetters.copier.uncopied(in: id) }
+    let mayCopy = deadLetters.store.hasSpaceForEarlyCopy
+    deadLetters.copier.update(id, through: mayCopy ? through : 0) { [self] problem in
+      if problem != nil || !mayCopy { unavailable += deadLetters.copier.uncopied(in: id) }
       guard let log = deadLetters.store[id] else { return proceed() }
       // Skip a log in which some dead letters were already retried by a batch but are still marked as pending.
       guard deadLetters.copier.hasUnsettledRetries(id) else { return walk(log, through: through) }

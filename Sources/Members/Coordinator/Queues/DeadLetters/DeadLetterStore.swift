@@ -54,6 +54,12 @@ final class DeadLetterStore {
 
   func logs(of queue: UUIDv7) -> [DeadLetterLog] { (segmentsByQueue[queue] ?? []).compactMap { logs[$0] } }
 
+  /// Whether a request may copy the failures of a segment that its queue still needs. The quota has not counted those
+  /// copies, which could double the size of a queue whose consumer is stuck.
+  var hasSpaceForEarlyCopy: Bool {
+    batchRetention.takenShare < 1 || retention.bytes < CoordinatorLimits.exemptDeadLetterBytes
+  }
+
   /// The number of the queue's dead letters that will soon expire.
   func expiringSoon(in queue: UUIDv7) -> Int { retention.expiringSoon(in: queue, at: uptime.now) }
 
