@@ -91,7 +91,7 @@ struct UsableSizeTests {
       let errors = try await coordinator.expect(200, "GET", "/queues/q/errors")
       let unavailable = try #require(errors["unavailable"]?.int)
       #expect(errors["failed"]?.int == accepted - unavailable && unavailable > accepted / 2)
-      #expect(coordinator.service.retention.takenShare < 1.2)
+      #expect(coordinator.service.retention.takenShare < 1.25)
     }
   }
 

@@ -57,7 +57,9 @@ struct DeadLetterPlan: Sendable {
       Terminal.say("\(Self.counted(count)) dropped since the coordinator started; its log has the cause")
     }
     guard let count = response["unavailable"]?.int else { return }
-    throw Failure("\(Self.counted(count)) cannot be read now; the coordinator's log has the cause")
+    throw Failure(
+      "\(Self.counted(count)) cannot be read now. If the storage is full, run the queue's consumers first; otherwise "
+        + "the coordinator's log has the cause")
   }
 
   private func confirmRetry(_ client: ClusterClient) async throws(Failure) {

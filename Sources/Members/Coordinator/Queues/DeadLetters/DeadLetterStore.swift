@@ -55,9 +55,10 @@ final class DeadLetterStore {
   func logs(of queue: UUIDv7) -> [DeadLetterLog] { (segmentsByQueue[queue] ?? []).compactMap { logs[$0] } }
 
   /// Whether a request may copy the failures of a segment that its queue still needs. The quota has not counted those
-  /// copies, which could double the size of a queue whose consumer is stuck.
+  /// copies, which could double the size of a queue whose consumer is stuck. The margin lets a queue that its dead
+  /// letters have filled show those of its newest segments too.
   var hasSpaceForEarlyCopy: Bool {
-    batchRetention.takenShare < 1 || retention.bytes < CoordinatorLimits.exemptDeadLetterBytes
+    batchRetention.takenShare < 17 / 16 || retention.bytes < CoordinatorLimits.exemptDeadLetterBytes
   }
 
   /// The number of the queue's dead letters that will soon expire.
