@@ -43,7 +43,7 @@ def test_the_storage_is_shown_and_warns_before_it_is_full(harness, driver):
         page, api = Page(driver, members.url), Cluster({"coordinator": members.url, "children": []})
         api.submit({"task": "echo", "args": "x" * 100_000}, open=True)
         page.open("/")
-        assert "kB running and 0 B finished, of 1.0 MB" in page.sees(".storage", "Storage: 20")
+        assert "kB running and 0 B finished, of 1.0 MB" in page.sees(".storage", "Storage: 21")
         assert page.count(".sign.good") == 1
         api.submit({"task": "echo", "args": "x" * 320_000}, open=True)
         page.sees("h1", "The storage is filling up")

@@ -3,7 +3,7 @@ import { fetchJSON, path, poll } from "./api.js";
 import { shortID } from "./batchtable.js";
 import { attribute, h, list, show, text } from "./dom.js";
 import { expiry } from "./expiry.js";
-import { bytes, count, limit, share, span, tasks, time } from "./format.js";
+import { bytes, count, limit, span, tasks, time } from "./format.js";
 import { live, nodeCounts, nodeStates } from "./live.js";
 import { chineseProblems } from "./problemtexts.js";
 import { interpolate, isChinese, t } from "./texts.js";
@@ -119,7 +119,6 @@ function values(problem) {
     errors: queue ? `ignareo queue ${queue} errors` : batch ? `ignareo errors ${batch}` : "ignareo top",
     reason: problem.text ? t("because", { text: problem.text }) : "",
     keep: bytes(problem.limit_bytes),
-    share: share(problem.running_bytes, problem.limit_bytes),
   };
 }
 

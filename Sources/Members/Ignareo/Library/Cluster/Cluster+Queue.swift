@@ -113,9 +113,12 @@ extension Cluster {
     /// - Parameters:
     ///   - cursor: The `cursor` of the last page that was processed, or `""` before the first one.
     ///   - name: Identifies the consumer. Each one needs a name of its own.
-    public func acknowledge(_ cursor: String, name: String = "default") async throws {
+    public func acknowledge(_ cursor: String, name: String) async throws {
       try await connection.run { try await QueueClient($0, name: validName).acknowledge(cursor, name: name) }
     }
+
+    /// Acknowledges the results up to `cursor` for a queue's only consumer, whose name is `default`.
+    public func acknowledge(_ cursor: String) async throws { try await acknowledge(cursor, name: "default") }
 
     private func add<Elements: Sequence>(
       _ elements: Elements, _ idempotencyKey: String?, task: @escaping (Elements.Element) throws -> NewTask
