@@ -12,6 +12,8 @@ from test_queue import BODY, KEEP, Clients, disk_bytes, failed, start_held_queue
 
 REQUESTS = 10 * KEEP // len(BODY)
 REMINDERS = range(7, REQUESTS, 50)
+# The reminders take a fifth of `--keep`, with the 16 KiB that each of their segments counts in addition.
+REMINDER_BODY = BODY[len(BODY) * (16 << 10) // (KEEP // 16) :]
 # A takeover takes 6 s. A pinned queue would refuse for a day.
 LONGEST_WAIT_S = 45
 
@@ -22,8 +24,8 @@ class Producers(Clients):
         self.receipts = {}
 
     def add(self, request):
-        task = {"id": str(request), "args": {"url": f"{self.url}/{request}", "body": BODY}}
-        query = "?delay_s=86400" if request in REMINDERS else ""
+        body, query = (REMINDER_BODY, "?delay_s=86400") if request in REMINDERS else (BODY, "")
+        task = {"id": str(request), "args": {"url": f"{self.url}/{request}", "body": body}}
         receipt = self.call(f"/tasks{query}", [task], key=str(request))
         return receipt["batch"], receipt["first_index"]
 

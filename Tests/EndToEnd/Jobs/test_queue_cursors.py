@@ -10,7 +10,7 @@ from harness import until
 from test_dead_letters import command
 from test_full_store import post, status, stored
 from test_problems import wait_for
-from test_queues import ECHO, FLAGS, KEEP, LARGE, Queue
+from test_queues import ECHO, FLAGS, KEEP, LARGE, LATE, Queue
 from test_retention import finished, submit
 from test_teams import SecuredCluster
 
@@ -95,6 +95,21 @@ def test_neither_a_restart_nor_a_new_cursor_takes_released_segments_back(cluster
         assert unread(queue)["new"] == status(main, queue.path)["ok"]
         main.restart_coordinator()
     assert run(queue)[0] == 202
+
+
+def test_a_delayed_segment_does_not_grow_with_the_cursors_and_brings_none_back(cluster):
+    main = cluster(coordinator_flags=FLAGS)
+    queue = Queue(main)
+    assert post(main, f"{queue.path}/ack", {"cursor": "", "name": "old"})[0] == 200
+    queue.add({**LATE, **LARGE})
+    size = status(main, queue.path)["segments"][-1]["bytes"]
+    command(main, "queue", "q", "forget", "old")
+    queue.acknowledge()
+    assert status(main, queue.path)["segments"][-1]["bytes"] == size
+    # The newest segment is now a delayed one, which has inherited the old cursor.
+    queue.add(LATE)
+    main.restart_coordinator()
+    assert list(unread(queue)) == ["default"]
 
 
 def test_the_age_of_keep_still_deletes_unread_results(cluster):

@@ -107,11 +107,12 @@ final class QueueRecord: BatchFollower {
   /// The unfinished segments, oldest first.
   var unfinished: [BatchRecord] { chain.unfinished.compactMap { chain[$0].flatMap { registry[$0.id] } } }
   private var openSegments: [BatchRecord] { unfinished.filter(\.isOpen) }
+  private var openOrdinarySegments: [BatchRecord] {
+    openSegments.filter { $0.manifest.kind.membership?.kind == .ordinary }
+  }
   /// The queue's settings, preferably from the oldest open ordinary segment. A newer segment may lack a change until
   /// the handover, and a crash may leave a change in only one kind of segment.
-  var settings: QueueSettings {
-    (openSegments.first { $0.manifest.kind.membership?.kind == .ordinary } ?? current)?.change.queue ?? QueueSettings()
-  }
+  var settings: QueueSettings { (openOrdinarySegments.first ?? current)?.change.queue ?? QueueSettings() }
   /// The default task fields, as JSON.
   var defaults: [UInt8]? { settings.defaults(over: current?.manifest.defaults) }
   /// The bytes that the unfinished segments occupy in the journal.
@@ -401,7 +402,9 @@ final class QueueRecord: BatchFollower {
   private func updateStoredCursors() {
     guard !isDropped, current != nil else { return }
     if !exchange(&hasCursors, with: true) { chain.restore(settings.cursors) }
-    cursorWriter.store(chain.cursors, in: openSegments)
+    // `settings` prefers an ordinary segment. A delayed one outlives many of those, and would collect all their writes.
+    let ordinary = openOrdinarySegments
+    cursorWriter.store(chain.cursors, in: ordinary.isEmpty ? openSegments : ordinary)
   }
 
   // MARK: Retention
