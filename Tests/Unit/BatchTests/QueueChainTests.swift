@@ -85,7 +85,7 @@ private struct QueueWorld {
   private(set) var expirations = 0
   private var limits = QueueChain.Limits(storageBytes: 400)
   private let acknowledges: Bool
-  /// What the segments store of the chain's cursors.
+  /// The chain's cursors as the journal stores them.
   private var settings = QueueSettings()
   private var random: SplitMix64
   private var now: Int64 = 0

@@ -323,7 +323,7 @@ package struct QueueChain: Sendable {
     }
   }
 
-  /// Of the cursors that hold the oldest finished segment that is held, the one with the most unread results.
+  /// The cursor with the most unread results, among those that retain the oldest unacknowledged finished segment.
   package var slowestCursor: (name: String, unread: Int)? {
     guard let oldest = segments.first(where: { $0.end != nil && $0.isHeld }) else { return nil }
     return unreadCounts.filter { cursors[$0.name]?.holds(oldest.number) == true }.max { $0.unread < $1.unread }

@@ -45,11 +45,12 @@ final class AdditionQuota {
     let hasUnread = retention.protectedBytes > limit.bytes / 64
     let unread = "Unread batches count too: `ignareo batches` lists them, and `ignareo results ID` reads one"
     let advice = retention.adviceOnQueues() + (hasUnread ? [unread] : [])
-    return Problem(
+    let problem = Problem(
       status: 503, code: "full", title: "The storage limit is nearly reached; nothing was stored",
       detail: "Running batches and pools, with the results that they will still write, would exceed 15/16 of "
         + "\(limit.name).",
-      instance: instance, retryAfter: 10
-    ).adding(advice + ["\(advice.isEmpty ? "Retry" : "Or retry") when tasks have finished, \(limit.remedy), or \(fix)"])
+      instance: instance, retryAfter: 10)
+    let retry = "\(advice.isEmpty ? "Retry" : "Or retry") when tasks have finished, \(limit.remedy), or \(fix)"
+    return QueueAdvice.append(advice + [retry], to: problem)
   }
 }

@@ -56,7 +56,7 @@ final class BatchRetention: BatchObserver {
   }
 
   /// The error for new work while `freeSpace` returns false.
-  var refusal: Problem { Problem.full.adding(adviceOnQueues()) }
+  var refusal: Problem { QueueAdvice.append(adviceOnQueues(), to: .full) }
 
   // MARK: Batches
 

@@ -21,7 +21,7 @@ struct StorageLimit: Equatable {
     isDisk = usable < keepBytes
   }
 
-  /// What messages call the limit, and their advice for raising it.
+  /// The limit's name in error messages, and how to raise it.
   var name: String { isDisk ? "the usable disk space" : "--keep" }
   var remedy: String { isDisk ? "free space on the coordinator's disk" : "raise --keep" }
 }

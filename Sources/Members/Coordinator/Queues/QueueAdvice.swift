@@ -35,12 +35,10 @@ enum QueueAdvice {
       "Look at them with `\(command) errors`, and then retry or discard them with `\(command) retry` or `discard`",
     ]
   }
-}
 
-extension Problem {
-  /// Appends sentences, which have no final period, to the detail.
-  func adding(_ advice: [String]) -> Problem {
-    var problem = self
+  /// Appends sentences, which have no final period, to the problem's detail.
+  static func append(_ advice: [String], to problem: Problem) -> Problem {
+    var problem = problem
     for sentence in advice { problem.detail += " \(sentence)." }
     return problem
   }

@@ -60,12 +60,12 @@ enum QueueProblem {
 
   static func unacknowledged(_ queue: QueueRecord) -> Problem {
     let limit = queue.storageLimit
-    return backpressure(
+    let problem = backpressure(
       queue, "The queue has used its share of the storage",
       "Its unacknowledged segments exceed a quarter of \(limit.name). Retry when a consumer has acknowledged them "
         + "(`ignareo queue \(queue.name) results --cursor FILE`), or \(limit.remedy). A segment is freed only once all "
-        + "its tasks have ended; \(oldestSegmentHint(of: queue)). \(delayedTasksHint)", retryAfter: 1
-    ).adding(QueueAdvice.onSlowestCursor(of: queue))
+        + "its tasks have ended; \(oldestSegmentHint(of: queue)). \(delayedTasksHint)", retryAfter: 1)
+    return QueueAdvice.append(QueueAdvice.onSlowestCursor(of: queue), to: problem)
   }
 
   static func overQuota(_ queue: QueueRecord, _ quota: AdditionQuota) -> Problem {
