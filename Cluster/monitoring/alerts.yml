@@ -48,13 +48,14 @@ groups:
 
       - alert: IgnareoStorageFillsUp
         expr: |
-          ignareo_stored_bytes{job="ignareo", state="running"}
-            / ignoring (state) ignareo_storage_limit_bytes{job="ignareo"} > 0.8
+          sum without (state) (
+            ignareo_stored_bytes{job="ignareo", state="running"} or ignareo_unread_bytes{job="ignareo"}
+          ) / ignareo_storage_limit_bytes{job="ignareo"} > 0.8
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Running batches and pools use {{ $value | humanizePercentage }} of --keep on {{ $labels.instance }}"
-          action: "Close long-lived open batches and pools, so that retention can delete them, or raise --keep."
+          summary: "Running or unread batches and pools use {{ $value | humanizePercentage }} of --keep on {{ $labels.instance }}"
+          action: "Close long-lived open batches and pools, read or purge unread batches, or raise --keep."
 
       - alert: IgnareoNoActiveCoordinator
         expr: |

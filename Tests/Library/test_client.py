@@ -82,7 +82,9 @@ def test_a_queue_continues_across_a_restart_and_a_rerun_adds_nothing(cluster, cl
         assert next(lines) == "first 42"
         cluster.restart_coordinator()
         assert list(lines) == [f"5001 {42 + 4999 * 5000}"]
-    assert json.loads(command(cluster, "queue", "orders").stdout)["total"] == 5001
+    queue = json.loads(command(cluster, "queue", "orders").stdout)
+    assert queue["total"] == 5001
+    assert sorted(cursor["name"] for cursor in queue["cursors"]) == ["billing", "default"]
 
 
 def test_a_task_submits_a_batch_from_its_node(cluster, client):

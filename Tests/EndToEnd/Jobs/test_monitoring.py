@@ -103,12 +103,13 @@ def test_the_alert_for_an_ejected_node_names_it_and_the_cause():
     check_alerts(test)
 
 
-@pytest.mark.parametrize(("running", "count"), [(79, 0), (81, 1)])
-def test_the_storage_alert_counts_only_running_batches(running, count):
+@pytest.mark.parametrize(("running", "unread", "count"), [(79, 0, 0), (81, 0, 1), (41, 40, 1)])
+def test_the_storage_alert_counts_only_running_and_unread_batches(running, unread, count):
     series = {
         'ignareo_storage_limit_bytes{job="ignareo"}': 100,
         'ignareo_stored_bytes{job="ignareo", state="running"}': running,
         'ignareo_stored_bytes{job="ignareo", state="finished"}': 90,
+        'ignareo_unread_bytes{job="ignareo"}': unread,
     }
     firing = 'count(ALERTS{alertname="IgnareoStorageFillsUp", alertstate="firing"})'
     test = {

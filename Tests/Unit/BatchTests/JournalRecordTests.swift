@@ -40,7 +40,7 @@ import Testing
     .lost(.init(node: "n3", life: .max, at: -1, trialSize: 64, indexes: [0, .max])),
     .lost(.init(node: "n3", life: 1, at: 2, trialSize: 0, indexes: [7], survivedSeconds: 20)),
     .ended(Array("{}".utf8)[...]),
-    .called(Array("{}".utf8)[...]),
+    .called(Array("{}".utf8)[...]), .gone, .read,
   ]
 
   @Test("every record reads back as it was written")

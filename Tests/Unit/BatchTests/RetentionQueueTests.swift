@@ -12,7 +12,7 @@ import Testing
     /// Adds a finished batch. IDs descend with `time`, so that ID order never matches the order of finishing.
     func end(
       at time: Int64, bytes: Int, streams: Int = 0, awaitsCallback: Bool = false,
-      state: RetentionQueue.ReadState = .unread
+      isRead: Bool = false
     )
       -> UUIDv7
     {
@@ -20,7 +20,7 @@ import Testing
       var reads = RetentionQueue.Reads()
       reads.streams = streams
       batches[id] = RetentionQueue.Usage(bytes: bytes, reads: reads, awaitsCallback: awaitsCallback)
-      queue.recordEnd(of: id, at: time, bytes: bytes, state)
+      queue.recordEnd(of: id, at: time, bytes: bytes, isRead: isRead)
       return id
     }
 
@@ -48,18 +48,26 @@ import Testing
     }
   }
 
-  @Test("unread batches are skipped while they take less than half, unless running ones need their space")
+  @Test("unread batches are skipped while they take less than half, even if the journal is then full")
   func skipsUnread() {
     let store = Store()
-    let ids = (1...4).map { store.end(at: $0, bytes: 20, state: $0 == 4 ? .read : .unread) }
+    let ids = (1...4).map { store.end(at: $0, bytes: 20, isRead: $0 == 4) }
     store.queue.recordSubmission(at: 5)
     #expect(store.queue.protectedBytes == 50)
     #expect((0..<2).map { _ in store.decide(101) } == [.delete(ids[0]), .delete(ids[3])])
     #expect(store.decide(101, deadLetters: 1) == .fits && store.queue.protectedBytes == 40)
     store.queue.recordRead(of: ids[2])
     store.queue.compact { store.batches[$0] != nil }
-    #expect((0..<3).map { _ in store.decide(101) } == [.delete(ids[2]), .delete(ids[1]), .full])
-    #expect(store.queue.unreadBytes == 0)
+    #expect((0..<3).map { _ in store.decide(101) } == [.delete(ids[2]), .full, .full])
+    #expect(store.queue.unreadBytes == 20 && store.expire(at: 10) == [ids[1]])
+  }
+
+  @Test("an unread batch with a pending webhook is skipped too, once the unread ones take less than half")
+  func skipsDeferred() {
+    let store = Store()
+    let ids = (1...2).map { store.end(at: $0, bytes: 30, awaitsCallback: $0 == 1) }
+    store.queue.recordSubmission(at: 3)
+    #expect((0..<2).map { _ in store.decide(101) } == [.delete(ids[1]), .full])
   }
 
   @Test("a journal of old unread batches keeps a new one that has been read")
@@ -76,7 +84,7 @@ import Testing
   func smallDisk() {
     let store = Store()
     let unread = store.end(at: 1, bytes: 90)
-    let busy = store.end(at: 2, bytes: 1, streams: 1, state: .read)
+    let busy = store.end(at: 2, bytes: 1, streams: 1, isRead: true)
     let read = (3...4).map { store.end(at: $0, bytes: 1) }
     for id in read.reversed() { store.queue.recordRead(of: id) }
     #expect((0..<3).map { _ in store.deleteOldestRead() } == read + [nil])
@@ -87,30 +95,23 @@ import Testing
   @Test("a small disk spares the latest batches that were just read, but no segment, and nothing if it is full")
   func grace() {
     let store = Store()
-    let ids = zip(1..., [50, 6, 6, 50]).map { store.end(at: $0, bytes: $1, state: .read) }
+    let ids = zip(1..., [50, 6, 6, 50]).map { store.end(at: $0, bytes: $1, isRead: true) }
     store.batches[ids[3]] = RetentionQueue.Usage(bytes: 50, isSegment: true)
     #expect((0..<3).map { _ in store.deleteOldestRead(at: 10) } == [ids[3], ids[0], nil])
     #expect(store.deleteOldestRead(at: RetentionQueue.blocksFor + 2) == ids[1])
     #expect(store.deleteOldestRead(at: 10) == nil && store.deleteOldestRead(at: 10, graceBytes: 0) == ids[2])
   }
 
-  @Test("a batch from before a restart is skipped like an unread one, but refuses no new work")
-  func unknown() {
-    let store = Store()
-    let ids = [store.end(at: 1, bytes: 40, state: .unknown), store.end(at: 2, bytes: 40, state: .read)]
-    #expect(store.queue.protectedBytes == 0 && store.decide(101) == .delete(ids[1]) && store.deleteOldestRead() == nil)
-  }
-
   @Test("batches are deleted in the order in which they finished, those with a pending webhook last")
   func order() {
     let store = Store()
-    let ids = (1...3).map { store.end(at: $0, bytes: 10, awaitsCallback: $0 == 1) }
+    let ids = (1...3).map { store.end(at: $0, bytes: 10, awaitsCallback: $0 == 1, isRead: true) }
     store.queue.recordSubmission(at: 4)
     #expect(store.decide(100) == .fits)
     #expect((0..<4).map { _ in store.decide(101) } == [.delete(ids[1]), .delete(ids[2]), .delete(ids[0]), .full])
   }
 
-  @Test("a batch that has just finished may exceed the limit for a while", arguments: [20, 150])
+  @Test("a batch that has just finished may exceed the limit for a while", arguments: [50, 150])
   func spared(bytes: Int) {
     let store = Store()
     let id = store.end(at: 1, bytes: bytes)
@@ -133,7 +134,7 @@ import Testing
   @Test("neither the size limit nor the age limit deletes a batch that is being read, unless the reader stalls")
   func reader() {
     let store = Store()
-    let ids = [1, 2, 3, 6].map { store.end(at: $0, bytes: 10, streams: $0 == 1 ? 1 : 0) }
+    let ids = [1, 2, 3, 6].map { store.end(at: $0, bytes: 10, streams: $0 == 1 ? 1 : 0, isRead: true) }
     store.queue.recordSubmission(at: 7)
     #expect(store.decide(120) == .delete(ids[1]))
     #expect(store.expire(at: 10) == [ids[2]])

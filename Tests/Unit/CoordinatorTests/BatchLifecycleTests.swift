@@ -175,7 +175,7 @@ import Testing
   /// Once a batch is a second old, its results are coalesced into fewer commits. They must count toward the journal's
   /// size limit while they wait to be committed.
   @Test(
-    "a full journal first deletes ended batches, then stops dispatch until space is freed", arguments: [0, 1])
+    "a full journal first deletes read batches, then stops dispatch until space is freed", arguments: [0, 1])
   func fullJournal(delay: Int) async throws {
     let value = String(repeating: "v", count: 100_000)
     try await TestCoordinator.run(journalBytes: 450_000) { coordinator in
@@ -188,6 +188,7 @@ import Testing
       let tasks = Array(repeating: #"{"task":"echo","delay_s":\#(delay)}"#, count: 20).joined(separator: ",")
       let early = try await coordinator.submit(#"[{"task":"echo"}]"#)
       _ = try await coordinator.done(early)
+      #expect(try await coordinator.get("\(early)/results").lines.count == 1)
       let path = try await coordinator.submit("[\(tasks)]")
       let full = try await coordinator.wait(for: path) { $0["running"]?.int == 0 && $0["detail"] != nil }
       #expect(full["waiting_for"]?.string == "capacity" && full["state"]?.string == "running")

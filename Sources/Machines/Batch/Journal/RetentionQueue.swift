@@ -2,9 +2,9 @@ package import Clockwork
 
 /// Decides which finished batch to delete next when the journal exceeds its retention limits. Normally that is the
 /// batch that finished first. There are three exceptions:
-/// - *Unread* batches are skipped while they take less than half of the size limit. They are then deleted only if
-///   running batches could otherwise not continue. Always deleting read batches first would let old unread ones
-///   displace each new batch before its user could retry it.
+/// - *Unread* batches are skipped while they take less than half of the size limit, even if the journal is then full.
+///   Always deleting read batches first would let old unread ones displace each new batch before its user could retry
+///   it.
 /// - A batch is *spared* (kept for a while) if a client probably still wants to read it. The largest spared batch does
 ///   not count toward the size limit, up to `headroom` bytes. A batch that fills the limit by itself can thus be read
 ///   without blocking all other batches.
@@ -40,10 +40,6 @@ package struct RetentionQueue: Sendable {
     }
   }
 
-  /// Whether a client has read a batch. That is `unknown` for a batch that finished before a restart, which then counts
-  /// as unread, but refuses no new work.
-  package enum ReadState: Sendable { case read, unread, unknown }
-
   /// `fits` means that nothing has to be deleted. `full` means that the limit is exceeded but no batch can be deleted.
   package enum Decision: Equatable, Sendable {
     case fits, full
@@ -71,8 +67,6 @@ package struct RetentionQueue: Sendable {
 
   /// The total size of the finished batches that are unread.
   package private(set) var unreadBytes = 0
-  /// The part of `unreadBytes` whose state is `unknown`.
-  private var unknownBytes = 0
   /// The retention limit, in bytes.
   private let limit: Int
   /// The maximum number of bytes of the largest spared batch that do not count toward `limit`.
@@ -81,7 +75,7 @@ package struct RetentionQueue: Sendable {
   /// after its batch has been read, and is then ignored.
   private var readQueue = MinHeap<Entry>()
   private var unreadQueue = MinHeap<Entry>()
-  private var unread: [UUIDv7: (endedAt: Int64, bytes: Int, isUnknown: Bool)] = [:]
+  private var unread: [UUIDv7: (endedAt: Int64, bytes: Int)] = [:]
   private var spared: [Entry] = []
   /// The batches that are due for deletion, but had a webhook or a result stream in progress when they were examined.
   private var deferred: [Entry] = []
@@ -96,11 +90,10 @@ package struct RetentionQueue: Sendable {
 
   package mutating func recordSubmission(at now: Int64) { submittedAt = max(submittedAt, now) }
 
-  package mutating func recordEnd(of id: UUIDv7, at time: Int64, bytes: Int, _ state: ReadState) {
-    if state != .read {
-      unread[id] = (time, bytes, state == .unknown)
+  package mutating func recordEnd(of id: UUIDv7, at time: Int64, bytes: Int, isRead: Bool) {
+    if !isRead {
+      unread[id] = (time, bytes)
       unreadBytes += bytes
-      if state == .unknown { unknownBytes += bytes }
     }
     enqueue(Entry(endedAt: time, id: id))
   }
@@ -113,13 +106,16 @@ package struct RetentionQueue: Sendable {
   }
 
   package mutating func recordDeletion(of id: UUIDv7) {
-    guard let batch = unread.removeValue(forKey: id) else { return }
-    unreadBytes -= batch.bytes
-    if batch.isUnknown { unknownBytes -= batch.bytes }
+    unreadBytes -= unread.removeValue(forKey: id)?.bytes ?? 0
   }
 
+  /// False for a batch that has not finished.
+  package func isUnread(_ id: UUIDv7) -> Bool { unread[id] != nil }
+
   /// The size of the unread batches that new work must not displace.
-  package var protectedBytes: Int { min(unreadBytes - unknownBytes, limit / 2) }
+  package var protectedBytes: Int { min(unreadBytes, limit / 2) }
+
+  private var skipsUnread: Bool { unreadBytes < limit / 2 }
 
   /// Removes the entries of batches that were already deleted by other means.
   package mutating func compact(keeping exists: (UUIDv7) -> Bool) {
@@ -133,28 +129,25 @@ package struct RetentionQueue: Sendable {
   ///
   /// - Parameter deadLetterBytes: a part of `bytes` that displaces finished batches, but never makes the journal full.
   package mutating func decide(bytes: Int, deadLetterBytes: Int = 0, at now: Int64, _ lookup: Lookup) -> Decision {
-    let usual = decide(bytes: bytes, skipsUnread: unreadBytes < limit / 2, at: now, lookup)
-    guard usual == .full else { return usual }
-    let lastResort = decide(bytes: bytes - deadLetterBytes, skipsUnread: false, at: now, lookup)
+    var decision = decideSparingDeferred(bytes: bytes, at: now, lookup)
+    if decision == .full { decision = decideSparingDeferred(bytes: bytes - deadLetterBytes, at: now, lookup) }
     // If nothing else is left, delete a deferred batch even though it is busy.
-    guard lastResort == .full, let entry = deferred.first else { return lastResort }
+    guard decision == .full, let entry = deferred.first(where: { !isSkipped($0) }) else { return decision }
     return .delete(entry.id)
   }
 
-  private mutating func decide(bytes: Int, skipsUnread: Bool, at now: Int64, _ lookup: Lookup) -> Decision {
+  private mutating func decideSparingDeferred(bytes: Int, at now: Int64, _ lookup: Lookup) -> Decision {
     guard bytes > limit else { return .fits }
     while true {
-      let (largest, expendable) = reviewSpared(skipsUnread: skipsUnread, at: now, lookup)
+      let (largest, expendable) = reviewSpared(at: now, lookup)
       if bytes - min(largest, headroom) <= limit { return .fits }
       deferred.removeAll { lookup($0.id) == nil }
-      if let entry = deferred.first(where: { isIdle($0, lookup) && !(skipsUnread && isUnread($0)) }) {
-        return .delete(entry.id)
-      }
+      if let entry = deferred.first(where: { isIdle($0, lookup) && !isSkipped($0) }) { return .delete(entry.id) }
       // The largest spared batch does not count toward the limit, so deleting the only spared batch helps only if it
       // exceeds the headroom.
       if let expendable, spared.count > 1 || largest > headroom { return .delete(expendable) }
       guard spared.count < Self.maxSpared, oldest(skipsUnread: skipsUnread) != nil else { return .full }
-      if let id = advance(skipsUnread: skipsUnread, at: now, lookup) { return .delete(id) }
+      if let id = advance(at: now, lookup) { return .delete(id) }
     }
   }
 
@@ -195,7 +188,8 @@ package struct RetentionQueue: Sendable {
     return due
   }
 
-  private func isUnread(_ entry: Entry) -> Bool { unread[entry.id] != nil }
+  private func isUnread(_ entry: Entry) -> Bool { isUnread(entry.id) }
+  private func isSkipped(_ entry: Entry) -> Bool { skipsUnread && isUnread(entry) }
 
   /// Whether the batch exists, and has neither a pending webhook nor an open result stream.
   private func isIdle(_ entry: Entry, _ lookup: Lookup) -> Bool {
@@ -222,9 +216,7 @@ package struct RetentionQueue: Sendable {
   ///
   /// - Returns: the size of the largest batch that is still spared, and the first spared batch that may be deleted to
   ///   make space for new work.
-  private mutating func reviewSpared(skipsUnread: Bool, at now: Int64, _ lookup: Lookup)
-    -> (largest: Int, expendable: UUIDv7?)
-  {
+  private mutating func reviewSpared(at now: Int64, _ lookup: Lookup) -> (largest: Int, expendable: UUIDv7?) {
     var largest = 0
     var expendable = UUIDv7?.none
     let entries = spared
@@ -240,13 +232,13 @@ package struct RetentionQueue: Sendable {
       largest = max(largest, usage.bytes)
       // A spared batch is expendable once it has been read to the end, or has been idle for `blocksFor`.
       let isWanted = (isUnread(entry) || usage.reads.streams > 0) && idleTime < Self.blocksFor
-      if !isWanted, !(skipsUnread && isUnread(entry)) { expendable = expendable ?? entry.id }
+      if !isWanted, !isSkipped(entry) { expendable = expendable ?? entry.id }
     }
     return (largest, expendable)
   }
 
   /// Returns the first queued batch that may be deleted. Returns nil after sparing a batch, or if the queue is empty.
-  private mutating func advance(skipsUnread: Bool, at now: Int64, _ lookup: Lookup) -> UUIDv7? {
+  private mutating func advance(at now: Int64, _ lookup: Lookup) -> UUIDv7? {
     while let entry = oldest(skipsUnread: skipsUnread) {
       if let usage = lookup(entry.id) {
         // Spare a batch that is being read. Also spare a batch that takes more than half the limit, and an unread one

@@ -7,13 +7,13 @@ package import Messages
 /// - A batch's task log has `accepted` to `code`. The tasks of each request are followed by an `accepted` record. Tasks
 ///   without one were never acknowledged to the client.
 /// - A batch's result log has `node` to `paced`.
-/// - A batch's `ended` log has `ended` to `gone`.
+/// - A batch's `ended` log has `ended` to `read`.
 /// - The remaining cases belong to a pool, a collection of input values (items) from which tasks are built.
 package enum JournalRecord: Sendable {
   enum Kind: UInt8 {
     case accepted = 1, lane, task, closed, taken, keys, context, growth, code
     case node = 16, result, attempt, sent, returned, cancelled, lost, paused, suspended, changed
-    case ended = 32, called, gone
+    case ended = 32, called, gone, read
     case pool = 48, item, itemsAccepted, poolClosed, itemsSettled
   }
 
@@ -65,6 +65,8 @@ package enum JournalRecord: Sendable {
   case called(ArraySlice<UInt8>)
   /// The batch was deleted. Only its `ended` log remains, to preserve its idempotency key.
   case gone
+  /// All of the batch's results were sent to clients, so retention may prefer it to unread batches.
+  case read
   /// The pool's manifest, as JSON. A later record replaces an earlier one.
   case pool(ArraySlice<UInt8>)
   case item(number: UInt32, bytes: ArraySlice<UInt8>)
@@ -145,6 +147,7 @@ package enum JournalRecord: Sendable {
     case .ended: self = .ended(reader.remaining)
     case .called: self = .called(reader.remaining)
     case .gone: self = .gone
+    case .read: self = .read
     case .pool: self = .pool(reader.remaining)
     case .item: self = .item(number: reader.uint32(), bytes: reader.remaining)
     case .itemsAccepted: self = .itemsAccepted(total: Int(reader.uint32()), origin: reader.remaining)
@@ -250,6 +253,7 @@ package enum JournalRecord: Sendable {
     case .ended(let detail): writer.record(.ended) { $0.raw(detail) }
     case .called(let detail): writer.record(.called) { $0.raw(detail) }
     case .gone: writer.record(.gone) { _ in }
+    case .read: writer.record(.read) { _ in }
     case .pool, .item, .itemsAccepted, .poolClosed, .itemsSettled: writePoolRecord(into: &writer)
     }
   }

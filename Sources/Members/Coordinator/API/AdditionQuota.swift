@@ -42,9 +42,7 @@ final class AdditionQuota {
   /// already retry. The `instance` field distinguishes the two errors.
   func refusal(instance: String, fix: String) -> Problem {
     let limit = retention.limit
-    let hasUnread = retention.protectedBytes > limit.bytes / 64
-    let unread = "Unread batches count too: `ignareo batches` lists them, and `ignareo results ID` reads one"
-    let advice = retention.adviceOnQueues() + (hasUnread ? [unread] : [])
+    let advice = retention.advice
     let problem = Problem(
       status: 503, code: "full", title: "The storage limit is nearly reached; nothing was stored",
       detail: "Running batches and pools, with the results that they will still write, would exceed 15/16 of "

@@ -11,6 +11,7 @@ import Net
 /// Guarded by: the loop's thread.
 final class BatchEndpoints {
   private let registry: BatchRegistry
+  private let retention: BatchRetention
   private let queues: QueueRegistry
   private let journal: Journal
   private let controller: BatchController
@@ -19,10 +20,11 @@ final class BatchEndpoints {
   private let log: Log
 
   init(
-    registry: BatchRegistry, queues: QueueRegistry, journal: Journal, controller: BatchController,
-    renderer: BatchRenderer, taskRenderer: TaskRenderer, log: Log
+    registry: BatchRegistry, retention: BatchRetention, queues: QueueRegistry, journal: Journal,
+    controller: BatchController, renderer: BatchRenderer, taskRenderer: TaskRenderer, log: Log
   ) {
     self.registry = registry
+    self.retention = retention
     self.queues = queues
     self.journal = journal
     self.controller = controller
@@ -57,9 +59,11 @@ final class BatchEndpoints {
     }
     // A queue stores its tasks in a series of batches, called segments. `?segments=false` omits them.
     let includesSegments = try query.choice("segments", of: ["true", "false"]) != "false"
-    BatchListing(
-      exchange, registry, queues, renderer, state: state, segments: includesSegments, limit: limit, after: after
-    )
+    let isUnreadOnly = try query.flag("unread")
+    BatchListing(exchange, registry, renderer, limit: limit, after: after) { [registry, queues, retention] in
+      (state == nil || state == registry.state(of: $0)) && (includesSegments || !queues.isSegment($0))
+        && (!isUnreadOnly || retention.isUnread($0))
+    }
     .scan()
   }
 
@@ -92,7 +96,7 @@ final class BatchEndpoints {
       guard batch.outcome != nil else {
         throw Problem(
           status: 409, code: "batch_runs", title: "The batch is still running",
-          detail: "Only a finished batch can be purged; cancel it first with DELETE and no ?purge=.",
+          detail: "Only a finished batch can be purged; cancel it first: `ignareo cancel`, or DELETE without ?purge=.",
           instance: exchange.request.path)
       }
       return purge(batch.id, exchange)

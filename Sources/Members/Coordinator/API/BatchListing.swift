@@ -11,12 +11,8 @@ import Net
 final class BatchListing: @unchecked Sendable {
   private let exchange: HTTPExchange
   private let registry: BatchRegistry
-  private let queues: QueueRegistry
   private let renderer: BatchRenderer
-  /// The `?state=` filter, or nil for all batches.
-  private let state: String?
-  /// Whether to list segments, the batches that make up a queue.
-  private let includesSegments: Bool
+  private let isMatch: (UUIDv7) -> Bool
   private let limit: Int
   /// The scan continues with the batches that are older than this ID.
   private var cursor: UUIDv7?
@@ -25,15 +21,13 @@ final class BatchListing: @unchecked Sendable {
   private var hasMore = false
 
   init(
-    _ exchange: HTTPExchange, _ registry: BatchRegistry, _ queues: QueueRegistry, _ renderer: BatchRenderer,
-    state: String?, segments: Bool, limit: Int, after: UUIDv7?
+    _ exchange: HTTPExchange, _ registry: BatchRegistry, _ renderer: BatchRenderer, limit: Int, after: UUIDv7?,
+    where isMatch: @escaping (UUIDv7) -> Bool
   ) {
-    includesSegments = segments
     self.exchange = exchange
     self.registry = registry
-    self.queues = queues
     self.renderer = renderer
-    self.state = state
+    self.isMatch = isMatch
     self.limit = limit
     cursor = after
   }
@@ -42,8 +36,8 @@ final class BatchListing: @unchecked Sendable {
   func scan() {
     guard exchange.isOpen else { return }
     let (matches, nextCursor) = registry.list(
-      before: cursor, upTo: limit + 1 - ids.count, maxScanned: CoordinatorLimits.batchesScannedPerTurn
-    ) { (state == nil || state == registry.state(of: $0)) && (includesSegments || !queues.isSegment($0)) }
+      before: cursor, upTo: limit + 1 - ids.count, maxScanned: CoordinatorLimits.batchesScannedPerTurn,
+      where: isMatch)
     ids += matches
     cursor = nextCursor
     // The page is not full and older batches remain to be scanned.

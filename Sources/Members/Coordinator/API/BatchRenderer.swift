@@ -141,7 +141,7 @@ final class BatchRenderer {
       retention.usage.write(into: &$0)
       // The bytes of ended batches that belong to queues and that automatic cleanup may not delete.
       if case let pinned = queues.pinnedBytes, pinned > 0 { $0.member("queue_bytes", pinned) }
-      if case let advice = retention.adviceOnQueues(), !advice.isEmpty { $0.member("queue_advice", advice) }
+      if case let advice = retention.advice, !advice.isEmpty { $0.member("advice", advice) }
       $0.member("largest_batch", ifPresent: largest?.id.text)
       $0.member("largest_batch_bytes", ifPresent: largest?.journal.account.footprint.stored)
     }

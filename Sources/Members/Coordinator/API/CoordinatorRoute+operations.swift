@@ -12,7 +12,8 @@ extension CoordinatorRoute.Template: RouteTemplate {
     let page = ["limit", "after"]
     let filters = RetryChoice.filters
     return switch self {
-    case .batches: Operation.reads(page + ["state", "segments", "idempotency_key"]) + [Self.submission("POST", .batch)]
+    case .batches:
+      Operation.reads(page + ["state", "segments", "unread", "idempotency_key"]) + [Self.submission("POST", .batch)]
     case .batch: Operation.reads() + [Operation("PATCH", takesBody: true), Operation("DELETE", ["purge"])]
     case .results: Operation.reads(["after", "follow", "order", "from", "heartbeat", "format"], lists: ["status"])
     case .summary: Operation.reads(["by"])

@@ -45,8 +45,8 @@ struct Endpoints {
     let chooser = RetryChooser(retries: service.retries, queues: service.queues)
 
     batches = BatchEndpoints(
-      registry: registry, queues: service.queues, journal: journal, controller: service.controller, renderer: renderer,
-      taskRenderer: taskRenderer, log: log)
+      registry: registry, retention: retention, queues: service.queues, journal: journal,
+      controller: service.controller, renderer: renderer, taskRenderer: taskRenderer, log: log)
     results = ResultEndpoints(
       dispatcher: dispatcher, retention: retention, uptime: service.uptime, keeper: keeper, fencing: fencing,
       renderer: renderer)

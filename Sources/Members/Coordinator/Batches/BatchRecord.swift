@@ -146,6 +146,7 @@ final class BatchRecord {
       progress: stored.progress, finishedAt: stored.finishedAt, uptimeAtEnd: stored.uptimeAtEnd, growth: stored.growth)
     statistics.forgetActivity()
     callback = batch.callback ?? callback
+    readProgress.isComplete = batch.isRead
   }
 
   var id: UUIDv7 { manifest.id }

@@ -160,6 +160,9 @@ final class BatchRegistry {
   /// In milliseconds of `CumulativeUptime`. Nil unless the batch has ended.
   func endTime(of id: UUIDv7) -> Int64? { batches[id]?.outcome?.uptimeAtEnd ?? evicted[id]?.endedAt }
 
+  /// Whether the batch has ended, and all its results were sent to clients.
+  func isRead(_ id: UUIDv7) -> Bool { batches[id]?.readProgress.isComplete ?? evicted[id]?.isRead ?? false }
+
   /// Keeps an ended batch in memory, and evicts the least recently used ones.
   private func cache(_ batch: BatchRecord) {
     for id in activity.add(batch.id, batch.statistics.activityBytes) { batches[id]?.forgetActivity() }
@@ -180,7 +183,9 @@ final class BatchRegistry {
       batches[id] = batch
       return false
     }
-    let evictedBatch = EvictedBatch(endedAt: outcome.uptimeAtEnd, isCancelled: outcome.progress.isCancelled, bytes)
+    let evictedBatch = EvictedBatch(
+      endedAt: outcome.uptimeAtEnd, isCancelled: outcome.progress.isCancelled, isRead: batch.readProgress.isComplete,
+      bytes)
     evicted[id] = evictedBatch
     activity.remove(id)
     journal.addEvicted(evictedBatch)

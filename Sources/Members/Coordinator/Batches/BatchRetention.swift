@@ -43,9 +43,7 @@ final class BatchRetention: BatchObserver {
     queue = RetentionQueue(limit: policy.bytes, headroom: policy.capacity - policy.bytes)
   }
 
-  var usage: StorageUsage {
-    StorageUsage(of: journal, limit: limit.bytes, unreadBytes: limit.isDisk ? queue.unreadBytes : 0)
-  }
+  var usage: StorageUsage { StorageUsage(of: journal, limit: limit.bytes, unreadBytes: protectedBytes) }
 
   /// The size of the unread batches that retention does not delete for the sake of new work.
   var protectedBytes: Int { limit.isDisk ? queue.unreadBytes : queue.protectedBytes }
@@ -55,8 +53,17 @@ final class BatchRetention: BatchObserver {
     Double(journal.activeFootprint.stored + journal.deadLetterBytes + protectedBytes) / Double(limit.bytes)
   }
 
+  /// Sentences that name the finished data which retention keeps, and how to free it. They have no final period.
+  var advice: [String] {
+    let unread = [
+      "Unread batches count too, and `ignareo batches --unread` lists them",
+      "Read one with `ignareo results ID`, or delete it with `ignareo purge ID`",
+    ]
+    return adviceOnQueues() + (protectedBytes > limit.bytes / 64 ? unread : [])
+  }
+
   /// The error for new work while `freeSpace` returns false.
-  var refusal: Problem { QueueAdvice.append(adviceOnQueues(), to: .full) }
+  var refusal: Problem { QueueAdvice.append(advice, to: .full) }
 
   // MARK: Batches
 
@@ -69,10 +76,15 @@ final class BatchRetention: BatchObserver {
     // times do not survive a restart, so assume one 1 ms before each restored batch's end. As a result, only the batch
     // that ended last counts as having ended after the latest submission.
     queue.recordSubmission(at: min(endedAt, uptime.now) - 1)
-    recordEnd(of: batch.id, .unknown)
+    recordEnd(of: batch.id)
   }
 
-  func batchEnded(_ batch: BatchRecord) { recordEnd(of: batch.id, batch.readProgress.isComplete ? .read : .unread) }
+  func batchEnded(_ batch: BatchRecord) {
+    // The reader of an open batch may have left with the last result, before the batch was closed.
+    let progress = batch.readProgress
+    if progress.reaches(.seq(batch.resultCount)) || progress.reaches(.index(batch.total)) { recordRead(of: batch) }
+    recordEnd(of: batch.id)
+  }
 
   func batchRemoved(_ removal: inout BatchRemoval) {
     pinned.remove(removal.id)
@@ -84,22 +96,28 @@ final class BatchRetention: BatchObserver {
   }
 
   func isPinned(_ id: UUIDv7) -> Bool { pinned.contains(id) }
+  func isUnread(_ id: UUIDv7) -> Bool { queue.isUnread(id) }
 
   /// Treats a segment like any other batch from now on.
-  func unpin(_ id: UUIDv7, as state: RetentionQueue.ReadState) {
-    if pinned.remove(id) != nil { recordEnd(of: id, state) }
+  ///
+  /// - Parameter isReleased: whether the queue's consumers no longer need the segment, which then counts as read.
+  func unpin(_ id: UUIDv7, isReleased: Bool) {
+    if pinned.remove(id) != nil { recordEnd(of: id, isReleased: isReleased) }
   }
 
   /// Records that a client has read an ended batch to its end.
   func recordRead(of batch: BatchRecord) {
+    guard !batch.readProgress.isComplete else { return }
     batch.readProgress.isComplete = true
+    batch.journal.markRead()
     queue.recordRead(of: batch.id)
   }
 
-  private func recordEnd(of id: UUIDv7, _ state: RetentionQueue.ReadState) {
+  private func recordEnd(of id: UUIDv7, isReleased: Bool = false) {
     guard !pinned.contains(id), let time = registry.endTime(of: id) else { return }
     // A retried batch must not outlive its retries, which are the only record that it was retried.
-    queue.recordEnd(of: id, at: time, bytes: registry.storedBytes(of: id), retries.hasRetries(id) ? .read : state)
+    let isRead = isReleased || registry.isRead(id) || retries.hasRetries(id)
+    queue.recordEnd(of: id, at: time, bytes: registry.storedBytes(of: id), isRead: isRead)
   }
 
   /// A batch's stored size, its readers, and whether its webhook is still pending. Nil if it has been deleted.

@@ -9,7 +9,7 @@ struct ReadProgress {
     case index(Int)
   }
 
-  /// Whether all results of the ended batch were sent, which can happen before retention learns of that end.
+  /// Whether all results of the ended batch were sent. Only this survives an eviction or a restart.
   var isComplete = false
   private var seq = 0
   private var index = 0

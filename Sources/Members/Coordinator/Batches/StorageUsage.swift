@@ -8,14 +8,16 @@ struct StorageUsage {
   private let limit: Int
   /// Bytes that retention may not delete.
   private let running: Int
-  /// Bytes of ended batches, which retention may delete.
+  /// Bytes of ended batches.
   private let finished: Int
+  /// The part of `finished` that retention keeps because it is unread.
+  private let unread: Int
 
-  /// - Parameter unreadBytes: the size of the ended batches that retention may not delete either.
   init(of journal: Journal, limit: Int, unreadBytes: Int) {
     self.limit = limit
-    running = journal.activeFootprint.stored + journal.deadLetterBytes + unreadBytes
+    running = journal.activeFootprint.stored + journal.deadLetterBytes
     finished = journal.byteCount - running
+    unread = unreadBytes
   }
 
   func write(into metrics: inout MetricsWriter) {
@@ -24,11 +26,13 @@ struct StorageUsage {
       $0.sample(running, ["state": "running"])
       $0.sample(finished, ["state": "finished"])
     }
+    metrics.gauge("ignareo_unread_bytes", "Size of the finished batches that retention keeps as unread.", unread)
   }
 
   func write(into object: inout JSONWriter) {
     if limit < Retention.forever.bytes { object.member("limit_bytes", limit) }
     object.member("running_bytes", running)
     object.member("finished_bytes", finished)
+    object.member("unread_bytes", unread)
   }
 }

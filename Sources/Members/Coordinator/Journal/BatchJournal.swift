@@ -183,8 +183,18 @@ final class BatchJournal: LogIndex {
 
   /// Durably records the state of an ended batch's completion webhook.
   func append(_ callback: CallbackState, _ then: @escaping () -> Void) {
+    appendToEndedLog(.called(callback.bytes[...]), then)
+  }
+
+  /// Records that all results of an ended batch were sent. No client waits for this: if a crash loses the record, the
+  /// batch is only kept longer.
+  func markRead() { appendToEndedLog(.read) {} }
+
+  private func appendToEndedLog(_ record: JournalRecord, _ then: @escaping () -> Void) {
+    var writer = RecordWriter()
+    record.write(into: &writer)
     let log = LogID(id, .ended)
-    engine.append(EndedBatch.record(callback), to: log)
+    engine.append(writer.bytes, to: log)
     engine.makeDurable(log, then)
   }
 

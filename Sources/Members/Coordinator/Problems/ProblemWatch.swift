@@ -100,7 +100,7 @@ final class ProblemWatch {
       wasFull
       ? "Read or cancel a batch, drop an unused pool, or raise --keep"
       : "Close long-lived ones, read finished ones, or \(limit.remedy)"
-    let message = finding.adding(retention.adviceOnQueues() + [fix])
+    let message = finding.adding([fix] + retention.advice)
     problems.append(
       ClusterProblem(
         wasFull ? .storageFull : .storage, wasFull ? .error : .warning, of: .cluster,

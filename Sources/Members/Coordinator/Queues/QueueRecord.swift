@@ -216,7 +216,7 @@ final class QueueRecord: BatchFollower {
   func detachSegment(_ number: Int) {
     guard let id = chain[number]?.id else { return }
     unfollow(id)
-    retention.unpin(id, as: .unknown)
+    retention.unpin(id, isReleased: false)
     remove(number)
   }
 
@@ -421,7 +421,7 @@ final class QueueRecord: BatchFollower {
     let limit = chain.holdsResults ? CoordinatorLimits.maxDeletionsPerTurn : .max
     let released = chain.release(upTo: limit, at: now, where: deadLetters.copier.mayRelease)
     for id in released {
-      if chain.holdsResults { registry.remove(id) } else { retention.unpin(id, as: .read) }
+      if chain.holdsResults { registry.remove(id) } else { retention.unpin(id, isReleased: true) }
       deadLetters.store.segmentReleased(id)
     }
     updateAccount()

@@ -8,22 +8,23 @@ struct FullStorage {
   private let runningBytes: Int
   /// The bytes used by finished segments (the batches that make up a queue) that cannot be deleted yet.
   private let queueBytes: Int?
-  /// The coordinator's sentences on the slowest cursor and on dead letters, without their final periods.
-  private let queueAdvice: [String]
+  /// The coordinator's sentences on the slowest cursor, dead letters and unread batches, without their final periods.
+  private let advice: [String]
   private let largestBatch: (id: String, bytes: Int)?
 
   init(_ json: JSONValue) {
     limitBytes = json["limit_bytes"]?.int ?? 0
     runningBytes = json["running_bytes"]?.int ?? 0
     queueBytes = json["queue_bytes"]?.int
-    queueAdvice = json["queue_advice"]?.elements?.compactMap(\.string) ?? []
+    advice = json["advice"]?.elements?.compactMap(\.string) ?? []
     largestBatch = json["largest_batch"]?.string.map { ($0, json["largest_batch_bytes"]?.int ?? 0) }
   }
 
   /// The message for the user: first the cause, then the fix.
   var sentences: [String] {
     let cause = "The storage limit is reached, so no task starts: --keep allows \(Quantity.bytes(limitBytes))"
-    guard runningBytes > limitBytes else {
+    // Retention keeps at most half of the limit for unread batches, except for a minute.
+    guard runningBytes > limitBytes / 2 else {
       return [
         "\(cause), and finished batches that are not read yet hold the last of it.",
         "Retention deletes such a batch a minute after its end or its latest read.",
@@ -33,13 +34,13 @@ struct FullStorage {
       "Restart the coordinator with a larger --keep, or free space: drop a pool, or cancel a batch."
     let batchSentence = largestBatch.map {
       "The largest batch holds \(Quantity.bytes($0.bytes)). `ignareo cancel \($0.id)` gives up its unfinished tasks, "
-        + "and retention may then delete its results."
+        + "and `ignareo purge` then deletes its results."
     }
     let queueSentence = queueBytes.map {
       "Finished segments of queues hold \(Quantity.bytes($0)) of that. They stay until they are acknowledged, and the "
         + "last one of a queue for up to ten minutes."
     }
     return ["\(cause), and running batches and pools hold \(Quantity.bytes(runningBytes)).", fix]
-      + ([queueSentence] + queueAdvice.map { "\(Table.printable($0))." } + [batchSentence]).compactMap(\.self)
+      + ([queueSentence] + advice.map { "\(Table.printable($0))." } + [batchSentence]).compactMap(\.self)
   }
 }

@@ -10,13 +10,16 @@ extension Command {
     "batches", "", "lists recent and running batches, newest first",
     examples: ["ignareo batches"],
     flags: ClusterClient.flags + [
-      Flag("after", .value("ID"), "list the batches after this one, the last of the previous page", env: .read)
+      Flag("after", .value("ID"), "list the batches after this one, the last of the previous page", env: .read),
+      BatchesCommand.unread,
     ]
   ) { flags in
     try flags.expectOperands(atMost: 0)
+    let isUnreadOnly = try flags[BatchesCommand.unread]
     return try ClusterClient.run(flags) { client in
-      let after = flags.text("after").map { "?after=\(PercentEncoding.encoded($0))" } ?? ""
-      let response = try await client.fetchJSON("/batches\(after)")
+      let after = flags.text("after").map { "after=\(PercentEncoding.encoded($0))" }
+      let query = [after, isUnreadOnly ? "unread=true" : nil].compactMap(\.self).joined(separator: "&")
+      let response = try await client.fetchJSON("/batches" + (query.isEmpty ? "" : "?\(query)"))
       if client.wantsJSON {
         Terminal.write(response.line)
         return .success
@@ -25,14 +28,15 @@ extension Command {
       var next = response["next"]?.string
       // Beyond the first page, fetch only running batches, because users often look for a batch that has been running
       // for days.
-      while let cursor = next, pages.count < 20 {
+      while let cursor = next, pages.count < 20, !isUnreadOnly {
         let older = try await client.fetchJSON("/batches?state=running&limit=1000&after=\(cursor)")
         pages.append(older)
         next = older["next"]?.string
       }
       Terminal.write(BatchesCommand.table(pages, width: Terminal.outputColumns))
       if let last = response["next"]?.string {
-        Terminal.say("older finished batches, if any: ignareo batches --after \(last)")
+        Terminal.say(
+          "older finished batches, if any: ignareo batches \(isUnreadOnly ? "--unread " : "")--after \(last)")
       }
       return .success
     }
@@ -40,6 +44,8 @@ extension Command {
 }
 
 enum BatchesCommand {
+  static let unread = Flag("unread", .boolean, "list only finished batches that were not read", env: .ignored)
+
   /// Formats pages of `GET /batches` responses as one table. If the table is too wide, `.truncate` columns are
   /// truncated and `.drop` columns are dropped, highest number first.
   ///

@@ -77,6 +77,7 @@ func runQueue() async throws {
       pause(after: "\(result.id ?? "") \(try result.value)")
     }
     try await queue.acknowledge(page.cursor)
+    try await queue.acknowledge(page.cursor, name: "billing")
     if values.count >= 5_001 { break }
   }
   report("\(values.count) \(values.reduce(0, +))")

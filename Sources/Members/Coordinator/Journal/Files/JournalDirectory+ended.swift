@@ -12,6 +12,8 @@ struct StoredEndedBatch: Sendable {
   var bytes: [LogID.Kind: Int]
   /// Whether the batch was deleted. Only its `ended` log remains, to preserve its idempotency key.
   var isDeleted = false
+  /// Whether all results were sent to clients.
+  var isRead = false
 }
 
 /// Reading and deleting ended batches. When a batch ends, its manifest and outcome are written to a small log named
@@ -26,11 +28,13 @@ extension JournalDirectory {
     var ended: (manifest: BatchManifest, outcome: BatchOutcome)?
     var callback: CallbackState?
     var isDeleted = false
+    var isRead = false
     let read = try scan(LogID(id, .ended)) { _, payload in
       switch JournalRecord(payload) {
       case .ended(let bytes)?: ended = EndedBatch.parse(bytes) ?? ended
       case .called(let bytes)?: callback = CallbackState(bytes) ?? callback
       case .gone?: isDeleted = true
+      case .read?: isRead = true
       default: break
       }
       return true
@@ -38,7 +42,7 @@ extension JournalDirectory {
     guard let ended, let read else { return nil }
     var batch = StoredEndedBatch(
       manifest: ended.manifest, outcome: ended.outcome, callback: callback, bytes: [.ended: read.end],
-      isDeleted: isDeleted)
+      isDeleted: isDeleted, isRead: isRead)
     for kind in [LogID.Kind.tasks, .results] {
       batch.bytes[kind] = try byteCount(of: LogID(id, kind))
     }

@@ -126,7 +126,8 @@ extension JournalOpening {
     // Any other batch is evicted: it stays on disk, and only summaries are loaded. `segment` summarizes the batch for
     // the queue that it belongs to, if any. `RetryRecord` says which tasks of earlier batches it retries.
     let evicted = EvictedBatch(
-      endedAt: batch.outcome.uptimeAtEnd, isCancelled: batch.outcome.progress.isCancelled, batch.bytes)
+      endedAt: batch.outcome.uptimeAtEnd, isCancelled: batch.outcome.progress.isCancelled, isRead: batch.isRead,
+      batch.bytes)
     let segment = SegmentRecord(
       batch.manifest, SegmentSummary(batch.outcome.progress, results: batch.outcome.resultCount))
     return Batch(id: id, state: .evicted(evicted, idempotencyKey, RetryRecord(batch.manifest), segment), bytes: [:])
