@@ -171,6 +171,17 @@ def test_keep_deletes_rows(group, server, name):
     assert standby.call(f"/batches/{batch}").status in (404, 410)
 
 
+def test_a_standby_knows_which_batches_were_read(group):
+    active, standby = group.coordinator("a"), group.coordinator("b")
+    group.node()
+    unread, read = active.submit(ECHO), active.submit(ECHO)
+    assert len(active.final_results(read)) == 1
+    wait_until(lambda: active.call(f"/batches/{unread}").json["state"] == "done", "the other batch ends")
+    active.stop(signal.SIGTERM)
+    standby.wait_until_active()
+    assert [batch["id"] for batch in standby.call("/batches?unread=true").json["batches"]] == [unread]
+
+
 def test_an_imported_directory_continues_in_the_database(group):
     old = group.member("coordinator", "files", ["--data", "files"])
     group.node()
