@@ -46,11 +46,13 @@ def test_a_running_batch_waits_for_unread_ones_also_after_a_restart(cluster, fix
     large = start_large_batch(main, 25)
     for message in messages_of_full_journal(main, large):
         assert "`ignareo batches --unread`" in message
-        assert f"`ignareo {fix} ID`" in message
+        assert "`ignareo results ID -o FILE`" in message
+        assert "`ignareo purge ID`" in message
     assert unread(main) == kept
 
     for batch in kept:
-        assert len(command(main, fix, batch.rpartition("/")[2]).stdout.splitlines()) == (fix == "results")
+        command(main, fix, batch.rpartition("/")[2], *(["-o", f"{kept.index(batch)}.csv"] * (fix == "results")))
+        assert main.call(batch)[0] == (200 if fix == "results" else 404)
     until(lambda: status(main, large)["ok"] == 25)
 
 
@@ -65,7 +67,7 @@ def test_batches_that_were_read_before_a_restart_make_space(cluster):
     assert unread(main) == [kept, last]
     large = start_large_batch(main, 25)
     until(lambda: status(main, large)["ok"] == 25)
-    assert [main.call(batch)[0] for batch in (kept, *read)] == [200, 404, 404]
+    assert [main.call(batch)[0] for batch in (kept, read[0])] == [200, 404]
 
 
 def test_a_batch_is_read_if_its_reader_got_every_result_before_the_end(cluster):
@@ -82,12 +84,22 @@ def test_a_batch_is_read_if_its_reader_got_every_result_before_the_end(cluster):
     assert unread(main) == [partial]
 
 
+def test_a_spared_batch_does_not_outlive_its_retry(cluster):
+    main = cluster(coordinator_flags=FLAGS)
+    source = "/batches/" + post(main, "/batches", {"tasks": [{"task": "fail"}, FIFTH, FIFTH, FIFTH]})[1]["id"]
+    retry = "/batches/" + post(main, finished(main, source) + "/retry", {})[1]["id"]
+    main.call(retry + "/results?follow=true")
+    while main.call(retry)[0] == 200:
+        main.call(submit(main, FIFTH) + "/results?follow=true")
+    assert main.call(source)[0] == 404
+
+
 def test_a_running_batch_is_not_purged(cluster):
     main = cluster(nodes=0)
     batch = submit(main, TASK)
     refused = ignareo("purge", batch.rpartition("/")[2], "--coordinator", main.url)
     assert refused.returncode != 0
-    assert "`ignareo cancel`" in " ".join(refused.stderr.split())
+    assert f"`ignareo cancel {batch.rpartition('/')[2]}`" in " ".join(refused.stderr.split())
     assert status(main, batch)["state"] == "running"
 
 

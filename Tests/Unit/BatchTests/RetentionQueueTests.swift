@@ -11,7 +11,7 @@ import Testing
 
     /// Adds a finished batch. IDs descend with `time`, so that ID order never matches the order of finishing.
     func end(
-      at time: Int64, bytes: Int, streams: Int = 0, awaitsCallback: Bool = false,
+      at time: Int64, bytes: Int, streams: Int = 0, isHeld: Bool = false,
       isRead: Bool = false
     )
       -> UUIDv7
@@ -19,12 +19,12 @@ import Testing
       let id = UUIDv7(at: Timestamp(milliseconds: 1_000 - time), random: 0, 0)
       var reads = RetentionQueue.Reads()
       reads.streams = streams
-      batches[id] = RetentionQueue.Usage(bytes: bytes, reads: reads, awaitsCallback: awaitsCallback)
+      batches[id] = RetentionQueue.Usage(bytes: bytes, reads: reads, isHeld: isHeld)
       queue.recordEnd(of: id, at: time, bytes: bytes, isRead: isRead)
       return id
     }
 
-    func decide(_ bytes: Int, deadLetters: Int = 0, at now: Int64 = 10) -> RetentionQueue.Decision {
+    func decide(_ bytes: Int, deadLetters: Int = 0, at now: Int64 = 100_000) -> RetentionQueue.Decision {
       let decision = queue.decide(bytes: bytes, deadLetterBytes: deadLetters, at: now) { batches[$0] }
       if case .delete(let id) = decision { delete(id) }
       return decision
@@ -65,9 +65,19 @@ import Testing
   @Test("an unread batch with a pending webhook is skipped too, once the unread ones take less than half")
   func skipsDeferred() {
     let store = Store()
-    let ids = (1...2).map { store.end(at: $0, bytes: 30, awaitsCallback: $0 == 1) }
+    let ids = (1...2).map { store.end(at: $0, bytes: 30, isHeld: $0 == 1) }
     store.queue.recordSubmission(at: 3)
     #expect((0..<2).map { _ in store.decide(101) } == [.delete(ids[1]), .full])
+  }
+
+  @Test("the batch that was just read stays for its client, and stops no other work")
+  func justRead() {
+    let store = Store()
+    let first = store.end(at: 1, bytes: 20, isRead: true)
+    #expect(store.decide(120, at: 10) == .fits)
+    let second = store.end(at: 2, bytes: 20, isRead: true)
+    #expect([140, 120].map { store.decide($0, at: 10) } == [.delete(first), .fits])
+    #expect(store.decide(120, at: RetentionQueue.sparedFor + 2) == .delete(second))
   }
 
   @Test("a journal of old unread batches keeps a new one that has been read")
@@ -105,7 +115,7 @@ import Testing
   @Test("batches are deleted in the order in which they finished, those with a pending webhook last")
   func order() {
     let store = Store()
-    let ids = (1...3).map { store.end(at: $0, bytes: 10, awaitsCallback: $0 == 1, isRead: true) }
+    let ids = (1...3).map { store.end(at: $0, bytes: 10, isHeld: $0 == 1, isRead: true) }
     store.queue.recordSubmission(at: 4)
     #expect(store.decide(100) == .fits)
     #expect((0..<4).map { _ in store.decide(101) } == [.delete(ids[1]), .delete(ids[2]), .delete(ids[0]), .full])
@@ -126,7 +136,7 @@ import Testing
   func backpressure(headroom: Int) {
     let store = Store(headroom: headroom)
     let ids = (1...2).map { store.end(at: $0, bytes: 150) }
-    #expect(store.decide(300) == .full)
+    #expect(store.decide(300, at: 10) == .full)
     #expect(store.decide(300, at: RetentionQueue.blocksFor + 1) == .delete(ids[0]))
     #expect(store.decide(150, at: RetentionQueue.blocksFor + 2) == (headroom == 0 ? .delete(ids[1]) : .fits))
   }

@@ -186,14 +186,19 @@ import Testing
         shard.end()
       }
       let tasks = Array(repeating: #"{"task":"echo","delay_s":\#(delay)}"#, count: 20).joined(separator: ",")
-      let early = try await coordinator.submit(#"[{"task":"echo"}]"#)
-      _ = try await coordinator.done(early)
-      #expect(try await coordinator.get("\(early)/results").lines.count == 1)
+      var early: [String] = []
+      for _ in 0..<2 {
+        let path = try await coordinator.submit(#"[{"task":"echo"}]"#)
+        _ = try await coordinator.done(path)
+        #expect(try await coordinator.get("\(path)/results").lines.count == 1)
+        early.append(path)
+      }
       let path = try await coordinator.submit("[\(tasks)]")
       let full = try await coordinator.wait(for: path) { $0["running"]?.int == 0 && $0["detail"] != nil }
       #expect(full["waiting_for"]?.string == "capacity" && full["state"]?.string == "running")
       #expect((4...6).contains(full["ok"]?.int ?? 0), "\(full)")
-      #expect(try await coordinator.get(early).status == 404)
+      // The batch that was read last is spared, and does not count toward the limit.
+      for (path, status) in zip(early, [404, 200]) { try await coordinator.expect(status, "GET", path) }
       let refused = try await coordinator.send("POST", "/batches", body: #"{"tasks":[{"task":"echo"}]}"#)
       #expect(refused.status == 503 && refused.headers["Retry-After"] != nil)
       _ = try await coordinator.send("DELETE", path)

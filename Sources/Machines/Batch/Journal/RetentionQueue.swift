@@ -8,8 +8,8 @@ package import Clockwork
 /// - A batch is *spared* (kept for a while) if a client probably still wants to read it. The largest spared batch does
 ///   not count toward the size limit, up to `headroom` bytes. A batch that fills the limit by itself can thus be read
 ///   without blocking all other batches.
-/// - A batch is *deferred* if it is due for deletion, but its webhook or a result stream is still in progress. It is
-///   deleted once they finish, or as a last resort.
+/// - A batch is *deferred* if it is due for deletion, but is held or has an open result stream. It is deleted once
+///   that ends, or as a last resort.
 ///
 /// Times are in milliseconds.
 package struct RetentionQueue: Sendable {
@@ -27,15 +27,15 @@ package struct RetentionQueue: Sendable {
   package struct Usage: Sendable {
     package let bytes: Int
     let reads: Reads
-    /// Whether the batch's webhook has not been delivered yet.
-    let awaitsCallback: Bool
+    /// Whether the batch's webhook is pending, or it is the only record that another stored batch was retried.
+    let isHeld: Bool
     /// Whether the batch belongs to a queue, whose consumers need nothing more once they have acknowledged it.
     let isSegment: Bool
 
-    package init(bytes: Int, reads: Reads = Reads(), awaitsCallback: Bool = false, isSegment: Bool = false) {
+    package init(bytes: Int, reads: Reads = Reads(), isHeld: Bool = false, isSegment: Bool = false) {
       self.bytes = bytes
       self.reads = reads
-      self.awaitsCallback = awaitsCallback
+      self.isHeld = isHeld
       self.isSegment = isSegment
     }
   }
@@ -56,6 +56,12 @@ package struct RetentionQueue: Sendable {
     static func < (left: Entry, right: Entry) -> Bool { (left.endedAt, left.id) < (right.endedAt, right.id) }
 
     func idleTime(_ usage: Usage, at now: Int64) -> Int64 { now - max(endedAt, usage.reads.latest) }
+
+    /// Results count as read once they are sent, but their client may still ask for the batch's status, or fail to
+    /// save them. A queue's consumer acknowledges instead.
+    func isFresh(_ usage: Usage, at now: Int64) -> Bool {
+      !usage.isSegment && idleTime(usage, at: now) < RetentionQueue.blocksFor
+    }
   }
 
   /// How long a batch is spared, measured from its end or its latest read.
@@ -77,7 +83,7 @@ package struct RetentionQueue: Sendable {
   private var unreadQueue = MinHeap<Entry>()
   private var unread: [UUIDv7: (endedAt: Int64, bytes: Int)] = [:]
   private var spared: [Entry] = []
-  /// The batches that are due for deletion, but had a webhook or a result stream in progress when they were examined.
+  /// The batches that are due for deletion, but were held or had an open result stream when they were examined.
   private var deferred: [Entry] = []
   /// The time of the latest batch submission. An unread batch that ended after this time is spared.
   private var submittedAt = Int64.min
@@ -153,12 +159,9 @@ package struct RetentionQueue: Sendable {
 
   /// The batch to delete if the disk is smaller than the limit: the oldest one that has been read and is not in use.
   ///
-  /// - Parameter graceBytes: results count as read once they are sent, but their client may still need the batch. So a
-  ///   batch is spared for `blocksFor`, until the later ones that are spared take this much.
+  /// - Parameter graceBytes: a fresh batch is spared until the later ones that are spared take this much.
   package mutating func oldestRead(at now: Int64, graceBytes: Int, _ lookup: Lookup) -> UUIDv7? {
-    func isFresh(_ entry: Entry) -> Bool {
-      lookup(entry.id).map { !$0.isSegment && entry.idleTime($0, at: now) < Self.blocksFor } ?? false
-    }
+    func isFresh(_ entry: Entry) -> Bool { lookup(entry.id).map { entry.isFresh($0, at: now) } ?? false }
     spared.removeAll { lookup($0.id) == nil }
     while let entry = readQueue.first, !isIdle(entry, lookup) || isFresh(entry) && spared.count < Self.maxSpared {
       _ = readQueue.removeFirst()
@@ -174,9 +177,9 @@ package struct RetentionQueue: Sendable {
 
   /// Returns up to `count` batches that finished before `time`. The caller must delete them.
   package mutating func takeExpired(before time: Int64, count: Int, at now: Int64, _ lookup: Lookup) -> [UUIDv7] {
-    // A batch is not due while its webhook is pending, or while a result stream that was recently active is open.
+    // A batch is not due while it is held, or while a result stream that was recently active is open.
     func isDue(_ entry: Entry) -> Bool {
-      guard entry.endedAt < time, let usage = lookup(entry.id), !usage.awaitsCallback else { return false }
+      guard entry.endedAt < time, let usage = lookup(entry.id), !usage.isHeld else { return false }
       return usage.reads.streams == 0 || entry.idleTime(usage, at: now) >= Self.sparedFor
     }
     deferred.removeAll { lookup($0.id) == nil }
@@ -191,9 +194,9 @@ package struct RetentionQueue: Sendable {
   private func isUnread(_ entry: Entry) -> Bool { isUnread(entry.id) }
   private func isSkipped(_ entry: Entry) -> Bool { skipsUnread && isUnread(entry) }
 
-  /// Whether the batch exists, and has neither a pending webhook nor an open result stream.
+  /// Whether the batch exists, is not held, and has no open result stream.
   private func isIdle(_ entry: Entry, _ lookup: Lookup) -> Bool {
-    lookup(entry.id).map { !$0.awaitsCallback && $0.reads.streams == 0 } ?? false
+    lookup(entry.id).map { !$0.isHeld && $0.reads.streams == 0 } ?? false
   }
 
   private mutating func enqueue(_ entry: Entry) {
@@ -241,17 +244,17 @@ package struct RetentionQueue: Sendable {
   private mutating func advance(at now: Int64, _ lookup: Lookup) -> UUIDv7? {
     while let entry = oldest(skipsUnread: skipsUnread) {
       if let usage = lookup(entry.id) {
-        // Spare a batch that is being read. Also spare a batch that takes more than half the limit, and an unread one
-        // that ended after the latest submission. These two can reach the front of the queue as soon as they finish,
-        // before their client has had time to read them.
-        let isNeeded =
-          usage.reads.streams > 0 || usage.bytes > limit / 2 || isUnread(entry) && entry.endedAt > submittedAt
+        // Spare a batch that is being read or was just read. Also spare a batch that takes more than half the limit,
+        // and an unread one that ended after the latest submission. These two can reach the front of the queue as soon
+        // as they finish, before their client has had time to read them.
+        let isRecent = isUnread(entry) ? entry.endedAt > submittedAt : entry.isFresh(usage, at: now) && !usage.isHeld
+        let isNeeded = usage.reads.streams > 0 || usage.bytes > limit / 2 || isRecent
         if isNeeded, entry.idleTime(usage, at: now) < Self.sparedFor {
           spared.append(entry)
           dequeue(entry)
           return nil
         }
-        guard usage.awaitsCallback else { return entry.id }
+        guard usage.isHeld else { return entry.id }
         deferred.append(entry)
       }
       dequeue(entry)

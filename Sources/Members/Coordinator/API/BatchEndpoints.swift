@@ -96,7 +96,8 @@ final class BatchEndpoints {
       guard batch.outcome != nil else {
         throw Problem(
           status: 409, code: "batch_runs", title: "The batch is still running",
-          detail: "Only a finished batch can be purged; cancel it first: `ignareo cancel`, or DELETE without ?purge=.",
+          detail: "Only a finished batch can be purged. Cancel it first with `ignareo cancel \(batch.id.text)`, "
+            + "or with DELETE and no ?purge=.",
           instance: exchange.request.path)
       }
       return purge(batch.id, exchange)

@@ -55,11 +55,13 @@ final class BatchRetention: BatchObserver {
 
   /// Sentences that name the finished data which retention keeps, and how to free it. They have no final period.
   var advice: [String] {
+    guard protectedBytes > limit.bytes / 64 else { return adviceOnQueues() }
     let unread = [
       "Unread batches count too, and `ignareo batches --unread` lists them",
-      "Read one with `ignareo results ID`, or delete it with `ignareo purge ID`",
+      "`ignareo results ID -o FILE` saves one and lets retention delete it, and `ignareo purge ID` deletes it now",
     ]
-    return adviceOnQueues() + (protectedBytes > limit.bytes / 64 ? unread : [])
+    let risk = "Once they take half of --keep, as when a large batch ends or is cancelled, the oldest are deleted"
+    return adviceOnQueues() + unread + (limit.isDisk ? [] : [risk])
   }
 
   /// The error for new work while `freeSpace` returns false.
@@ -115,18 +117,19 @@ final class BatchRetention: BatchObserver {
 
   private func recordEnd(of id: UUIDv7, isReleased: Bool = false) {
     guard !pinned.contains(id), let time = registry.endTime(of: id) else { return }
-    // A retried batch must not outlive its retries, which are the only record that it was retried.
     let isRead = isReleased || registry.isRead(id) || retries.hasRetries(id)
     queue.recordEnd(of: id, at: time, bytes: registry.storedBytes(of: id), isRead: isRead)
   }
 
-  /// A batch's stored size, its readers, and whether its webhook is still pending. Nil if it has been deleted.
+  /// A batch's stored size, its readers, and whether it is held. Nil if it has been deleted.
   private func usage(of id: UUIDv7) -> RetentionQueue.Usage? {
     guard registry.contains(id) else { return nil }
     let bytes = registry.storedBytes(of: id)
-    guard let batch = registry[id] else { return RetentionQueue.Usage(bytes: bytes) }
+    // A retried batch must not outlive its retries, or its tasks could be retried a second time.
+    let hasSource = retries.sources(of: id).contains { registry.endTime(of: $0) != nil && !pinned.contains($0) }
+    guard let batch = registry[id] else { return RetentionQueue.Usage(bytes: bytes, isHeld: hasSource) }
     return RetentionQueue.Usage(
-      bytes: bytes, reads: batch.reads, awaitsCallback: batch.callback?.isPending == true,
+      bytes: bytes, reads: batch.reads, isHeld: hasSource || batch.callback?.isPending == true,
       isSegment: batch.manifest.kind.isSegment)
   }
 

@@ -7,8 +7,8 @@ package struct Retention: Sendable, Equatable {
   package var age: Duration
   /// The limit on the total size of all batches. Running batches count toward it, but only ended ones are deleted.
   package var bytes: Int
-  /// The journal's hard size limit. Batches whose results have not been read yet may take the total above `bytes`, but
-  /// not above this limit.
+  /// The journal's hard size limit. A batch that retention spares may take the total above `bytes`, but not above this
+  /// limit.
   private(set) var capacity = Int.max
 
   package init(age: Duration, bytes: Int) {

@@ -63,6 +63,7 @@ final class RetryRegistry: BatchObserver {
   }
 
   func hasRetries(_ source: UUIDv7) -> Bool { entries[source] != nil }
+  func sources(of retry: UUIDv7) -> Set<UUIDv7> { sources[retry] ?? [] }
 
   /// Returns the retries of `source` that apply to the client `owner`.
   ///

@@ -6,6 +6,8 @@ struct FullStorage {
   private let limitBytes: Int
   /// The bytes used by running batches and by pools (stored collections of task inputs).
   private let runningBytes: Int
+  /// The bytes used by the finished batches that retention keeps because they are unread.
+  private let unreadBytes: Int
   /// The bytes used by finished segments (the batches that make up a queue) that cannot be deleted yet.
   private let queueBytes: Int?
   /// The coordinator's sentences on the slowest cursor, dead letters and unread batches, without their final periods.
@@ -15,6 +17,7 @@ struct FullStorage {
   init(_ json: JSONValue) {
     limitBytes = json["limit_bytes"]?.int ?? 0
     runningBytes = json["running_bytes"]?.int ?? 0
+    unreadBytes = json["unread_bytes"]?.int ?? 0
     queueBytes = json["queue_bytes"]?.int
     advice = json["advice"]?.elements?.compactMap(\.string) ?? []
     largestBatch = json["largest_batch"]?.string.map { ($0, json["largest_batch_bytes"]?.int ?? 0) }
@@ -40,7 +43,8 @@ struct FullStorage {
       "Finished segments of queues hold \(Quantity.bytes($0)) of that. They stay until they are acknowledged, and the "
         + "last one of a queue for up to ten minutes."
     }
-    return ["\(cause), and running batches and pools hold \(Quantity.bytes(runningBytes)).", fix]
+    let unread = unreadBytes > limitBytes / 64 ? ", besides \(Quantity.bytes(unreadBytes)) of unread batches" : ""
+    return ["\(cause), and running batches and pools hold \(Quantity.bytes(runningBytes))\(unread).", fix]
       + ([queueSentence] + advice.map { "\(Table.printable($0))." } + [batchSentence]).compactMap(\.self)
   }
 }
