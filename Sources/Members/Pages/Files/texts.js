@@ -171,7 +171,7 @@ const texts = {
   figure_retried: ["Retries", "重试次数"],
   why_waits: ["Why tasks are queued", "为什么等待"],
   why_storage: [
-    "The storage limit is reached, so no task starts. Raise --keep, read finished batches, drop a pool or cancel a batch.",
+    "The storage limit is reached, so no task starts. Raise --keep, read results, drop a pool or cancel a batch.",
     "已达到存储上限，任务无法开始。请调高 --keep、读取已完成的批次、删除池或取消批次。",
   ],
   why_capacity: [
