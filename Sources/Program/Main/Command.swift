@@ -42,7 +42,9 @@ struct Command: Sendable {
     Group(heading: "Start a cluster", commands: [.node, .coordinator, .up, .local]),
     Group(
       heading: "Submit and control batches",
-      commands: [.submit, .add, .close, .retry, .pause, .resume, .change, .cancel, .purge, .pools, .pool]),
+      commands: [
+        .submit, .add, .close, .retry, .pause, .resume, .change, .cancel, PurgeCommand.command, .pools, .pool,
+      ]),
     Group(heading: "Run a queue", commands: [QueueCommand.list, QueueCommand.queue]),
     Group(heading: "Run a batch periodically", commands: [ScheduleCommand.list, ScheduleCommand.schedule]),
     Group(heading: "Inspect batches", commands: [.batches, .batch, .results, .errors, .report, .why]),

@@ -1,6 +1,6 @@
 /// `ignareo purge`, which deletes a finished batch.
-extension Command {
-  static let purge = Command(
+enum PurgeCommand {
+  static let command = Command(
     "purge", "ID", "deletes a finished batch with its results, to free space",
     examples: ["ignareo purge ID"],
     flags: ClusterClient.flags
