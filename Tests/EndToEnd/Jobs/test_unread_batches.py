@@ -94,6 +94,17 @@ def test_a_spared_batch_does_not_outlive_its_retry(cluster):
     assert main.call(source)[0] == 404
 
 
+def test_the_retry_of_a_running_batch_is_remembered(cluster):
+    main = cluster(coordinator_flags=FLAGS)
+    source = submit(main, {"task": "fail"}, open=True)
+    until(lambda: status(main, source)["error"] == 1)
+    retry = "/batches/" + post(main, source + "/retry", {})[1]["id"]
+    main.call(retry + "/results?follow=true")
+    for _ in range(10):
+        main.call(submit(main, FIFTH) + "/results?follow=true")
+    assert status(main, source)["retried_as"] == [retry.rpartition("/")[2]]
+
+
 def test_a_running_batch_is_not_purged(cluster):
     main = cluster(nodes=0)
     batch = submit(main, TASK)

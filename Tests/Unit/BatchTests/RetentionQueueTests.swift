@@ -11,7 +11,7 @@ import Testing
 
     /// Adds a finished batch. IDs descend with `time`, so that ID order never matches the order of finishing.
     func end(
-      at time: Int64, bytes: Int, streams: Int = 0, isHeld: Bool = false,
+      at time: Int64, bytes: Int, streams: Int = 0, awaitsCallback: Bool = false,
       isRead: Bool = false
     )
       -> UUIDv7
@@ -19,7 +19,7 @@ import Testing
       let id = UUIDv7(at: Timestamp(milliseconds: 1_000 - time), random: 0, 0)
       var reads = RetentionQueue.Reads()
       reads.streams = streams
-      batches[id] = RetentionQueue.Usage(bytes: bytes, reads: reads, isHeld: isHeld)
+      batches[id] = RetentionQueue.Usage(bytes: bytes, reads: reads, awaitsCallback: awaitsCallback)
       queue.recordEnd(of: id, at: time, bytes: bytes, isRead: isRead)
       return id
     }
@@ -65,7 +65,7 @@ import Testing
   @Test("an unread batch with a pending webhook is skipped too, once the unread ones take less than half")
   func skipsDeferred() {
     let store = Store()
-    let ids = (1...2).map { store.end(at: $0, bytes: 30, isHeld: $0 == 1) }
+    let ids = (1...2).map { store.end(at: $0, bytes: 30, awaitsCallback: $0 == 1) }
     store.queue.recordSubmission(at: 3)
     #expect((0..<2).map { _ in store.decide(101) } == [.delete(ids[1]), .full])
   }
@@ -78,6 +78,16 @@ import Testing
     let second = store.end(at: 2, bytes: 20, isRead: true)
     #expect([140, 120].map { store.decide($0, at: 10) } == [.delete(first), .fits])
     #expect(store.decide(120, at: RetentionQueue.sparedFor + 2) == .delete(second))
+  }
+
+  @Test("no limit deletes a retry while its source is stored", arguments: [10, 150])
+  func retry(bytes: Int) {
+    let store = Store(headroom: 0)
+    let id = store.end(at: 1, bytes: bytes, isRead: true)
+    store.batches[id] = RetentionQueue.Usage(bytes: bytes, hasSource: true)
+    #expect(store.decide(200) == .full && store.expire(at: 10).isEmpty)
+    store.batches[id] = RetentionQueue.Usage(bytes: bytes)
+    #expect(store.decide(200) == .delete(id))
   }
 
   @Test("a journal of old unread batches keeps a new one that has been read")
@@ -115,7 +125,7 @@ import Testing
   @Test("batches are deleted in the order in which they finished, those with a pending webhook last")
   func order() {
     let store = Store()
-    let ids = (1...3).map { store.end(at: $0, bytes: 10, isHeld: $0 == 1, isRead: true) }
+    let ids = (1...3).map { store.end(at: $0, bytes: 10, awaitsCallback: $0 == 1, isRead: true) }
     store.queue.recordSubmission(at: 4)
     #expect(store.decide(100) == .fits)
     #expect((0..<4).map { _ in store.decide(101) } == [.delete(ids[1]), .delete(ids[2]), .delete(ids[0]), .full])

@@ -8,8 +8,8 @@ package import Clockwork
 /// - A batch is *spared* (kept for a while) if a client probably still wants to read it. The largest spared batch does
 ///   not count toward the size limit, up to `headroom` bytes. A batch that fills the limit by itself can thus be read
 ///   without blocking all other batches.
-/// - A batch is *deferred* if it is due for deletion, but is held or has an open result stream. It is deleted once
-///   that ends, or as a last resort.
+/// - A batch is *deferred* if it is due for deletion, but its webhook or a result stream is still in progress. It is
+///   deleted once they finish, or as a last resort. A retry is deferred for as long as its source is stored.
 ///
 /// Times are in milliseconds.
 package struct RetentionQueue: Sendable {
@@ -27,17 +27,25 @@ package struct RetentionQueue: Sendable {
   package struct Usage: Sendable {
     package let bytes: Int
     let reads: Reads
-    /// Whether the batch's webhook is pending, or it is the only record that another stored batch was retried.
-    let isHeld: Bool
+    /// Whether the batch's webhook has not been delivered yet.
+    let awaitsCallback: Bool
+    /// Whether the batch retries one that is still stored. It is the only record of that, so deleting it first would
+    /// let the same tasks be retried again.
+    let hasSource: Bool
     /// Whether the batch belongs to a queue, whose consumers need nothing more once they have acknowledged it.
     let isSegment: Bool
 
-    package init(bytes: Int, reads: Reads = Reads(), isHeld: Bool = false, isSegment: Bool = false) {
+    package init(
+      bytes: Int, reads: Reads = Reads(), awaitsCallback: Bool = false, hasSource: Bool = false, isSegment: Bool = false
+    ) {
       self.bytes = bytes
       self.reads = reads
-      self.isHeld = isHeld
+      self.awaitsCallback = awaitsCallback
+      self.hasSource = hasSource
       self.isSegment = isSegment
     }
+
+    var isHeld: Bool { awaitsCallback || hasSource }
   }
 
   /// `fits` means that nothing has to be deleted. `full` means that the limit is exceeded but no batch can be deleted.
@@ -138,8 +146,8 @@ package struct RetentionQueue: Sendable {
     var decision = decideSparingDeferred(bytes: bytes, at: now, lookup)
     if decision == .full { decision = decideSparingDeferred(bytes: bytes - deadLetterBytes, at: now, lookup) }
     // If nothing else is left, delete a deferred batch even though it is busy.
-    guard decision == .full, let entry = deferred.first(where: { !isSkipped($0) }) else { return decision }
-    return .delete(entry.id)
+    guard decision == .full else { return decision }
+    return deferred.first { !isSkipped($0) && lookup($0.id)?.hasSource == false }.map { .delete($0.id) } ?? .full
   }
 
   private mutating func decideSparingDeferred(bytes: Int, at now: Int64, _ lookup: Lookup) -> Decision {
@@ -235,7 +243,7 @@ package struct RetentionQueue: Sendable {
       largest = max(largest, usage.bytes)
       // A spared batch is expendable once it has been read to the end, or has been idle for `blocksFor`.
       let isWanted = (isUnread(entry) || usage.reads.streams > 0) && idleTime < Self.blocksFor
-      if !isWanted, !isSkipped(entry) { expendable = expendable ?? entry.id }
+      if !isWanted, !isSkipped(entry), !usage.hasSource { expendable = expendable ?? entry.id }
     }
     return (largest, expendable)
   }

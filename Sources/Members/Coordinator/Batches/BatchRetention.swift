@@ -121,15 +121,14 @@ final class BatchRetention: BatchObserver {
     queue.recordEnd(of: id, at: time, bytes: registry.storedBytes(of: id), isRead: isRead)
   }
 
-  /// A batch's stored size, its readers, and whether it is held. Nil if it has been deleted.
+  /// A batch's stored size, and what still needs it. Nil if it has been deleted.
   private func usage(of id: UUIDv7) -> RetentionQueue.Usage? {
     guard registry.contains(id) else { return nil }
     let bytes = registry.storedBytes(of: id)
-    // A retried batch must not outlive its retries, or its tasks could be retried a second time.
-    let hasSource = retries.sources(of: id).contains { registry.endTime(of: $0) != nil && !pinned.contains($0) }
-    guard let batch = registry[id] else { return RetentionQueue.Usage(bytes: bytes, isHeld: hasSource) }
+    let hasSource = retries.sources(of: id).contains { registry.contains($0) && !pinned.contains($0) }
+    guard let batch = registry[id] else { return RetentionQueue.Usage(bytes: bytes, hasSource: hasSource) }
     return RetentionQueue.Usage(
-      bytes: bytes, reads: batch.reads, isHeld: hasSource || batch.callback?.isPending == true,
+      bytes: bytes, reads: batch.reads, awaitsCallback: batch.callback?.isPending == true, hasSource: hasSource,
       isSegment: batch.manifest.kind.isSegment)
   }
 
