@@ -20,7 +20,7 @@ def add(fn: str | Callable[..., Any], /, *args: Any, once: str | None = None, **
 
     Args:
         fn: a function or a task type's name, as in `Cluster.submit`.
-        once: the batch takes only the first task with this text, such as a URL.
+        once: the batch takes only the first task with this text, such as a URL. In a queue, each job has its own.
     """
     additions = current.get(None)
     if additions is None:

@@ -14,6 +14,8 @@ package struct FetchOutline {
   /// Whether hedging (starting a second attempt while the first is slow) is forbidden. A POST or PATCH could be charged
   /// twice, and a download or an upload would be made twice.
   package private(set) var forbidsHedging = false
+  /// Whether the task starts a crawl, or is a step of one.
+  package private(set) var isCrawl = false
   /// The stores that the task writes to, which its node must have.
   package private(set) var stores: [String] = []
   /// The stores from which the task uploads files.
@@ -64,6 +66,7 @@ package struct FetchOutline {
       case .save:
         forbidsHedging = true
         Self.add(storeOf: value, to: &stores)
+      case .crawl: isCrawl = !value.isNull
       case .cache: Self.add(storeOf: value, to: &stores)
       default: break
       }

@@ -1,5 +1,5 @@
 package import Clockwork
-package import JSON
+import JSON
 package import Messages
 
 /// A unit of work that turns the additions of some durable results into a `TaskOffer`. A result's additions are the
@@ -45,17 +45,22 @@ package struct Expansion: Sendable {
   ///
   /// - Parameters:
   ///   - results: the journal records of the results in `seqs`.
-  ///   - parent: returns the task with the given index as it was submitted, or nil if its record is corrupt.
-  package func offer(of results: [JournalRecord], parent: (Int) -> JSONValue?) -> TaskOffer {
-    offer(of: results) { index in
-      let parent = ParentTask(parent(index))
+  ///   - parent: returns the stored task with the given index, or nil if its record is corrupt.
+  package func offer(of results: [JournalRecord], parent: (Int) -> (bytes: ArraySlice<UInt8>, scope: OnceScope?)?)
+    -> TaskOffer
+  {
+    offer(of: results, scope: { parent($0)?.scope }) { index in
+      let parent = ParentTask(parent(index).map { JSONValue(trusted: $0.bytes) })
       return { child throws(TaskSpecError) in try parent.spec(of: child) }
     }
   }
 
-  /// - Parameter resolver: given a parent's index, returns the function that turns each of its children into a task.
+  /// - Parameters:
+  ///   - scope: returns the scope of the parent with the given index, which its children join.
+  ///   - resolver: given a parent's index, returns the function that turns each of its children into a task.
   package func offer(
-    of results: [JournalRecord], resolver: (Int) -> (ChildTask) throws(TaskSpecError) -> TaskSpec
+    of results: [JournalRecord], scope: (Int) -> OnceScope? = { _ in nil },
+    resolver: (Int) -> (ChildTask) throws(TaskSpecError) -> TaskSpec
   ) -> TaskOffer {
     var stored: [Int: ArraySlice<UInt8>] = [:]
     for case .result(let result) in results { stored[Int(result.seq)] = result.additions }
@@ -70,7 +75,8 @@ package struct Expansion: Sendable {
         offer.append(Self.placeholder(id: nil), refusal: .failure(.internal, message: lost))
         continue
       }
-      bytes += Self.append(additions.children, of: entry.parent, resolver(entry.parent), to: &offer)
+      let parent = entry.parent
+      bytes += Self.append(additions.children, of: parent, in: scope(parent), resolver(parent), to: &offer)
       offer.appendAllButChildren(of: additions)
     }
     return offer
@@ -78,14 +84,14 @@ package struct Expansion: Sendable {
 
   /// - Returns: the total size of the appended tasks, in bytes.
   private static func append(
-    _ children: [ChildTask], of parent: Int, _ resolve: (ChildTask) throws(TaskSpecError) -> TaskSpec,
-    to offer: inout TaskOffer
+    _ children: [ChildTask], of parent: Int, in scope: OnceScope?,
+    _ resolve: (ChildTask) throws(TaskSpecError) -> TaskSpec, to offer: inout TaskOffer
   ) -> Int {
     var bytes = 0
     for child in children {
       func refuse(_ code: ErrorCode, _ reason: String) {
         let refusal = TaskEnd.Detail.failure(code, message: "task \(parent) added \(reason)")
-        offer.append(placeholder(id: child.json["id"]), for: child, refusal: refusal)
+        offer.append(placeholder(id: child.json["id"]).joining(scope), for: child, refusal: refusal)
       }
       guard bytes < maxBytesPerResult else {
         refuse(
@@ -93,7 +99,8 @@ package struct Expansion: Sendable {
         continue
       }
       do throws(TaskSpecError) {
-        let task = try resolve(child)
+        let task = try resolve(child).joining(scope)
+        if task.isCrawl, scope != nil { throw QueueTaskRules.crawlRefusal }
         bytes += task.bytes.count
         offer.append(task, for: child)
       } catch { refuse(.badArguments, "an invalid task: \(error.detail)") }

@@ -28,6 +28,11 @@ struct GrowthRecovery: Sendable {
 
   var pending: [PendingAdditions] { Array(queues.joined()) }
 
+  mutating func apply(_ task: JournalRecord.TaskRecord) {
+    if let key = task.once { apply(keys: CollectionOfOne(key)) }
+    if task.scope != nil { frontier.hasScopes = true }
+  }
+
   mutating func apply(keys: some Sequence<OnceKey>) {
     guard !hasAcceptance else { return staged.restore(keys) }
     // The keys of the initial submission are not staged. There may be millions, and the batch is discarded anyway if no

@@ -76,8 +76,9 @@ struct Outbox {
         // `replaced` is set for the target of a redirect. The redirected task then stops counting toward its site's
         // quota, even if the target is a duplicate. Record the site, because its later children may fit again.
         if reserve(quota.site, for: additions) { reserved.append(quota.site) }
-      } else if let key = child.once {
-        // `once` is the child's deduplication key. Drop the child if the batch or an earlier queued child has that key.
+      } else if let key = child.once, !frontier.hasScopes {
+        // Drop the child if the batch or an earlier queued child has its key. A scoped key is known only once the
+        // expansion has read the parent's record.
         if frontier.hasAccepted(key) || isQueued(key, before: additions) { continue }
         // Also drop the child if its site is at its quota, unless a queued redirect will free some of that quota.
         if let quota = child.siteQuota, frontier.hasExhausted(quota), !isQueued(quota.site, before: additions) {

@@ -63,7 +63,7 @@ package struct TaskLog: IntakeLog {
       duplicates += 1
       return nil
     }
-    return write(spec, once: spec.once, isRefused: false)
+    return write(spec, once: spec.once, scope: spec.scope, isRefused: false)
   }
 
   /// Appends a record that a retry (a new batch that runs tasks of an earlier one again) inherits from the earlier
@@ -82,12 +82,13 @@ package struct TaskLog: IntakeLog {
     return writer.takeFullChunk()
   }
 
-  private mutating func write(_ spec: TaskSpec, once: OnceKey?, isRefused: Bool) -> LogChunk? {
+  private mutating func write(_ spec: TaskSpec, once: OnceKey?, scope: OnceScope?, isRefused: Bool) -> LogChunk? {
+    if scope != nil { frontier.hasScopes = true }
     let record = JournalRecord.TaskRecord(
       index: UInt32(writer.total), lane: lane(of: spec.traits), attempts: UInt16(clamping: spec.attempts),
       isRepeatable: spec.isRepeatable, followsType: spec.followsType, isRefused: isRefused,
       hasCoordinatorFields: spec.hasCoordinatorFields, forbidsHedging: spec.forbidsHedging, once: once,
-      id: spec.id?.bytes ?? [], bytes: spec.bytes)
+      scope: scope, id: spec.id?.bytes ?? [], bytes: spec.bytes)
     writer.appendNumbered { record.write(into: &$0) }
     return writer.takeFullChunk()
   }
@@ -166,7 +167,8 @@ package struct TaskLog: IntakeLog {
         staged.refusals.append((position, refusal))
         staged.table.restore(position, as: .error, attempts: 0)
       }
-      return write(spec, once: once, isRefused: refusal != nil)
+      let newScope = staged.offer.queueSegment.map { OnceScope(segment: $0, index: writer.total) }
+      return write(spec, once: once, scope: newScope ?? spec.scope, isRefused: refusal != nil)
     }
   }
 

@@ -24,6 +24,8 @@ package struct TaskOffer: Sendable {
   private(set) var shortestDelay: UInt32 = 0
   /// The idempotency key of the request, if it has one.
   package var addition: BatchManifest.Addition?
+  /// If a client adds the tasks to a queue, the number of their segment. Each of them then starts a `OnceScope`.
+  package var queueSegment: Int?
   /// For each task, the pool items that it was built from. Empty if the tasks do not come from pools.
   package var takenItems: [[ItemUse]] = []
   /// For child tasks, the position of the last parent result that this offer covers.
@@ -46,8 +48,8 @@ package struct TaskOffer: Sendable {
 
   /// - Parameter child: supplies the quotas, and a `once` key that takes precedence over the task's own key.
   mutating func append(_ task: TaskSpec, for child: ChildTask?, refusal: TaskEnd.Detail? = nil) {
-    entries.append(
-      .task(task, once: child?.once ?? task.once, quota: child?.quota, siteQuota: child?.siteQuota, refusal: refusal))
+    let once = child?.once.map { task.scope?.qualify($0) ?? $0 } ?? task.once
+    entries.append(.task(task, once: once, quota: child?.quota, siteQuota: child?.siteQuota, refusal: refusal))
     shortestDelay = count == 0 ? task.traits.delay : min(shortestDelay, task.traits.delay)
     count += 1
     hasIDs = hasIDs || task.hasEchoedFields

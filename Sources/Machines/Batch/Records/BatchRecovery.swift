@@ -150,7 +150,7 @@ package struct BatchRecovery: Sendable {
     fill(upTo: Int(task.index))
     taskOffsets.add(Int(task.index), at: offset)
     expectedResults.append(ExpectedResults.Size(taskBytes: bytes))
-    if let key = task.once { growth.apply(keys: CollectionOfOne(key)) }
+    growth.apply(task)
     if task.isRefused { invalidTasks.append(table.count) }
     table.append(
       traits, attempts: Int(task.attempts), repeatable: task.isRepeatable, followsType: task.followsType)

@@ -20,6 +20,8 @@ extension JournalRecord {
     package var forbidsHedging: Bool
     /// The task's deduplication key.
     package var once: OnceKey?
+    /// The scope of the `once` keys of the tasks that this one adds.
+    package var scope: OnceScope?
     /// The ID that the client gave the task, as a JSON string. Empty if there is none.
     package var id: ArraySlice<UInt8>
     /// The task as JSON.
@@ -28,7 +30,7 @@ extension JournalRecord {
     package init(
       index: UInt32, lane: UInt32, attempts: UInt16, isRepeatable: Bool, followsType: Bool = false,
       isRefused: Bool = false, hasCoordinatorFields: Bool = false, forbidsHedging: Bool = false, once: OnceKey? = nil,
-      id: ArraySlice<UInt8>, bytes: ArraySlice<UInt8>
+      scope: OnceScope? = nil, id: ArraySlice<UInt8>, bytes: ArraySlice<UInt8>
     ) {
       self.followsType = followsType
       self.isRefused = isRefused
@@ -39,6 +41,7 @@ extension JournalRecord {
       self.isRepeatable = isRepeatable
       self.forbidsHedging = forbidsHedging
       self.once = once
+      self.scope = scope
       self.id = id
       self.bytes = bytes
     }
@@ -51,13 +54,15 @@ extension JournalRecord.TaskRecord {
     let lane = reader.uint32()
     let attempts = reader.uint16()
     let flags = reader.uint8()
-    // Flag bits: 1 repeatable, 2 invalid, 4 follows its type, 8 has coordinator fields, 16 no hedging, 32 has `once`.
+    // Flag bits: 1 repeatable, 2 invalid, 4 follows its type, 8 has coordinator fields, 16 no hedging, 32 has `once`,
+    // 64 has `scope`.
     let once = flags & 32 != 0 ? OnceKey(hash: reader.uint64()) : nil
+    let scope = flags & 64 != 0 ? OnceScope(hash: reader.uint64()) : nil
     let id = reader.bytes(Int(reader.uint32()))
     self.init(
       index: index, lane: lane, attempts: attempts, isRepeatable: flags & 1 != 0, followsType: flags & 4 != 0,
       isRefused: flags & 2 != 0, hasCoordinatorFields: flags & 8 != 0, forbidsHedging: flags & 16 != 0, once: once,
-      id: id, bytes: reader.remaining)
+      scope: scope, id: id, bytes: reader.remaining)
   }
 
   func write(into writer: inout RecordWriter) {
@@ -68,8 +73,9 @@ extension JournalRecord.TaskRecord {
       fields.add(attempts as UInt16)
       let lowFlags = (isRepeatable ? 1 : 0) | (isRefused ? 2 : 0) | (followsType ? 4 : 0) as UInt8
       let highFlags = (hasCoordinatorFields ? 8 : 0) | (forbidsHedging ? 16 : 0) | (once == nil ? 0 : 32) as UInt8
-      fields.add(lowFlags | highFlags)
+      fields.add(lowFlags | highFlags | (scope == nil ? 0 : 64))
       if let once { fields.add(once.hash as UInt64) }
+      if let scope { fields.add(scope.hash as UInt64) }
       fields.add(UInt32(id.count))
       fields.append(to: &$0.bytes)
       $0.raw(id)

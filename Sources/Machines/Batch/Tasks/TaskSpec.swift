@@ -21,7 +21,10 @@ package struct TaskSpec: Sendable {
   private let declaredKey: String?
   package let limit: TaskLimit?
   /// A deduplication key. A batch accepts only the first task that has this key.
-  package let once: OnceKey?
+  package private(set) var once: OnceKey?
+  /// The scope that the task inherits from its parent, or from the task that it retries.
+  private(set) var scope: OnceScope?
+  package let isCrawl: Bool
   package let attempts: Int
   /// Whether the task is safe to run more than once.
   package let isRepeatable: Bool
@@ -59,6 +62,7 @@ package struct TaskSpec: Sendable {
     priority = Int(traits.priority)
     declaredKey = nil
     hasEchoedFields = false
+    isCrawl = false
     forbidsHedging = false
     hasCoordinatorFields = false
     self.id = id
@@ -115,6 +119,7 @@ package struct TaskSpec: Sendable {
     let tags = NodeTag.adding(
       stores: outline?.stores ?? [], readStores: outline?.readStores ?? [], to: fields.tags ?? [])
     forbidsHedging = outline?.forbidsHedging ?? false
+    isCrawl = outline?.isCrawl ?? false
     traits = TaskTraits(
       NodeConstraint(type: type, tags: tags), priority: priority,
       key: key, limit: limit, host: host,
@@ -143,6 +148,14 @@ package struct TaskSpec: Sendable {
     traits.host = host
     if declaredKey == Self.hostKey { traits.key = host.key }
     return true
+  }
+
+  /// Returns the task as a member of `scope`, if that is not nil.
+  package consuming func joining(_ scope: OnceScope?) -> TaskSpec {
+    guard let scope else { return self }
+    self.scope = scope
+    once = once.map(scope.qualify)
+    return self
   }
 
   /// A display name for the task's destination: its host, or else its key.

@@ -211,12 +211,14 @@ struct JournalTask: Sendable {
   /// Whether the task is invalid, for example because its template could not be filled in. Such a task is never sent to
   /// a node.
   let isInvalid: Bool
+  let scope: OnceScope?
   /// Whether `bytes` has members that only the coordinator uses, such as `meta`.
   private let hasCoordinatorFields: Bool
 
   init(_ record: JournalRecord.TaskRecord) {
     index = Int(record.index)
     isInvalid = record.isRefused
+    scope = record.scope
     id = record.id.isEmpty ? nil : record.id
     bytes = record.bytes
     hasCoordinatorFields = record.hasCoordinatorFields

@@ -65,21 +65,7 @@ struct QueueAddition: AdditionTarget {
 
   func refusal(by quota: AdditionQuota) -> Problem { QueueProblem.overQuota(queue, quota) }
 
-  func check(_ task: TaskSpec) throws(TaskSpecError) { try Self.check(type: task.type, hasOnce: task.once != nil) }
-
-  /// Rejects tasks with a `once` (deduplication) key or uploaded code. Both belong to one batch, so a rotation would
-  /// lose them.
-  static func check(type: String?, hasOnce: Bool) throws(TaskSpecError) {
-    if hasOnce {
-      throw TaskSpecError(
-        at: JSONPointer(tokens: ["once"]),
-        "a queue does not support once; send an Idempotency-Key, or use an open batch")
-    }
-    guard type == ShippedCode.taskType else { return }
-    throw TaskSpecError(
-      at: JSONPointer(tokens: ["task"]),
-      "a queue does not store shipped code; install the worker on the nodes, or use an open batch")
-  }
+  func check(_ task: TaskSpec) throws(TaskSpecError) { try QueueTaskRules.check(task) }
 
   /// Adds a group of tasks atomically to the open segment, and completes once they are durable.
   func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void) {
@@ -92,7 +78,8 @@ struct QueueAddition: AdditionTarget {
       switch segmentResult {
       case .failure(let problem): completion(.failure(problem))
       case .success(let segment):
-        guard let intake = segment.intake, let offer = offer.take() else { preconditionFailure("a closed segment") }
+        guard let intake = segment.intake, var offer = offer.take() else { preconditionFailure("a closed segment") }
+        offer.queueSegment = segment.manifest.kind.membership?.number
         intake.add(offer) { problem in
           if let problem { return completion(.failure(problem)) }
           queue.backpressure.recordAcceptance(at: loop.now)

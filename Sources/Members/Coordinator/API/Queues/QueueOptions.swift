@@ -35,7 +35,7 @@ struct QueueOptions {
     } else {
       holdsResults = try query.flag("hold")
     }
-    do { try QueueAddition.check(type: options.defaults?.task, hasOnce: options.defaults?.once != nil) } catch {
+    do { if let defaults = options.defaults { try QueueTaskRules.check(defaults: defaults) } } catch {
       throw .badRequest("\(error.detail).", pointer: "/defaults\(error.pointer)")
     }
     configuration.owner = exchange.caller?.name

@@ -103,9 +103,9 @@ final class RetriedTasks: @unchecked Sendable {
             return done(.badRequest("Task \(index) is invalid or lost, and cannot run again.", pointer: "/indexes"))
           }
           let bytes = list.amendment?.applied(to: JSONValue(trusted: task.bytes)).bytes ?? task.bytes
-          add(bytes, from: index)
+          add(bytes, from: task)
         } else if let task = tasks[index] {
-          if !task.isInvalid { add(task.bytes, from: index) }
+          if !task.isInvalid { add(task.bytes, from: task) }
         } else {
           corruptTasks = ((corruptTasks?.count ?? 0) + 1, corruptTasks?.first ?? index)
         }
@@ -129,9 +129,9 @@ final class RetriedTasks: @unchecked Sendable {
       CoordinatorLimits.pooledTasksAtOnce)
   }
 
-  private func add(_ task: ArraySlice<UInt8>, from index: Int) {
-    let target = draft.total
-    draft.tasks.add(draft.tasks.reader(task), line: index)
+  private func add(_ task: ArraySlice<UInt8>, from original: JournalTask) {
+    let (index, target) = (original.index, draft.total)
+    draft.tasks.add(draft.tasks.reader(task).map { $0.joining(original.scope) }, line: index)
     // Link the old index to the new one, unless the draft rejected the task.
     if draft.total > target, links?.add(index, of: batch.id, as: target) == false { links = nil }
   }

@@ -59,7 +59,8 @@ final class SegmentCopy: @unchecked Sendable {
       BackgroundThread.offloadIfLarge(lines.reduce(tasks.byteCount) { $0 + $1.bytes.count }, on: loop) {
         zip(indexes, lines).map { index, line in
           // A refused task was invalid, so only a stub is stored for it, which is not copied.
-          DeadLetter.item(task: tasks[index].flatMap { $0.isInvalid ? nil : $0.bytes }, result: line)
+          let task = tasks[index].flatMap { $0.isInvalid ? nil : $0 }
+          return DeadLetter.item(task: task?.bytes, scope: task?.scope, result: line)
         }
       } then: { [self] items in
         // The log is then complete up to just before the next failure that remains to be copied.
