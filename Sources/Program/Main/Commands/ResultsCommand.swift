@@ -18,6 +18,8 @@ extension Command {
       values of the first 1,000 results.
       If the connection drops, the command reconnects and resumes where it stopped.
       Exit status with --follow: 1 when a task failed or the batch was cancelled, as for `submit`.
+      Without --follow, --output FILE of an unfinished batch gets the results so far, and the exit status is 1. It is \
+      0 for a snapshot: standard output, --after, --data, or an open batch.
       \(FailConditions.details)
       With --data, results are read from a data directory, and no coordinator needs to run.
       """,
@@ -56,6 +58,8 @@ struct ResultsPlan {
   let conditions: FailConditions
   /// Whether the results may be shown as a table on a terminal. False if the user asked for a specific format or file.
   let mayBeTable: Bool
+  /// Whether the output is a file that the user takes for all of the batch's results, without waiting for them.
+  private let expectsFinishedBatch: Bool
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     id = try BatchID(flags)
@@ -70,6 +74,7 @@ struct ResultsPlan {
     // `.lines` is the default format, NDJSON. `split` is set if each result is split into several rows.
     mayBeTable =
       !flags.has(.json) && outputChoice.path == nil && outputChoice.format == .lines && outputChoice.split == nil
+    expectsFinishedBatch = !follow && !flags.has("after") && (outputChoice.path ?? "-") != "-"
     if flags.has(.json), outputChoice.format != .lines {
       throw flags.error(.json, "the results cannot be JSON and a table of \(outputChoice.format) at once")
     }
@@ -100,7 +105,7 @@ struct ResultsPlan {
   func run(_ client: ClusterClient, _ output: OutputFile) async throws(Failure) -> ExitCode {
     // Fail immediately if the coordinator is unreachable from the start. `ResultReader` would treat that as a dropped
     // connection and keep retrying.
-    _ = try await client.fetchJSON("/batches/\(id)")
+    let before = try await client.fetchJSON("/batches/\(id)")
     output.begin()
     let writer = writer(output)
     let reader = ResultReader(
@@ -121,7 +126,22 @@ struct ResultsPlan {
       throw Failure(
         "\(cause)\nResume with: ignareo results \(id) --after \(reader.cursor)\(outputFlag)", status: status)
     }
-    return try await conclude(client, writer, output)
+    let exitCode = try await conclude(client, writer, output)
+    try checkCompleteness(of: writer, batch: before)
+    return exitCode
+  }
+
+  /// Throws if the file may lack results. An open batch has no end to wait for.
+  ///
+  /// - Parameter batch: the batch's document from before the download, during which it may have ended.
+  private func checkCompleteness(of writer: ResultWriter, batch: JSONValue) throws(Failure) {
+    guard expectsFinishedBatch, batch["open"]?.bool != true, let status = BatchStatus(batch), !status.hasEnded else {
+      return
+    }
+    throw Failure(
+      "the batch had not finished\(status.isPaused ? " and is paused" : ""), so the file may be incomplete: it has "
+        + "\(Quantity.counted(writer.count, "result")), and the batch has \(Quantity.counted(status.total, "task")). "
+        + "Add --follow to wait for all results.")
   }
 
   /// Completes the output, and derives the exit code from the batch's status.
