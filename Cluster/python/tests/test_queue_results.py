@@ -114,7 +114,7 @@ def test_following_waits_for_less_than_the_silence_limit(jobs, cursor, acknowled
 
 
 def test_the_command_shares_the_file_and_its_lock(members, jobs, cursor):
-    words = ("queue", jobs.name, "results", "--cursor", str(cursor))
+    words = ("queue", jobs.name, "results", "--cursor", str(cursor), "--exec", "cat")
     finished(jobs, ["first"])
     assert json.loads(members.command(*words))["value"] == "first"
     finished(jobs, ["second"])

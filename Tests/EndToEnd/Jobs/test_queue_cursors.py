@@ -16,7 +16,7 @@ from test_teams import SecuredCluster
 
 
 def consume(main, file):
-    lines = command(main, "queue", "q", "results", "--cursor", file).stdout.splitlines()
+    lines = command(main, "queue", "q", "results", "--cursor", file, "--exec", "cat").stdout.splitlines()
     return [(result["batch"], result["index"]) for result in map(json.loads, lines)]
 
 
@@ -128,7 +128,7 @@ def test_a_reader_beyond_the_hundredth_holds_nothing_and_says_so_once(cluster):
         assert post(main, f"{queue.path}/ack", {"cursor": "", "name": name})[1]["pointer"] == "/name"
     assert {post(main, f"{queue.path}/ack", {"cursor": "", "name": str(name)})[0] for name in range(100)} == {200}
     run(queue, ECHO)
-    done = command(main, "queue", "q", "results", "--cursor", "cursor")
+    done = command(main, "queue", "q", "results", "--cursor", "cursor", "--exec", "cat")
     assert (len(done.stdout.splitlines()), done.stderr.count("too many cursors"), len(unread(queue))) == (1, 1, 100)
 
 

@@ -405,15 +405,16 @@ def test_the_commands(cluster):
     expected = [("/a", "some-value"), ("/b", "some-value"), ("/c", None)]
     assert sorted((each.path, each.headers.get("x-key")) for each in site.requests) == expected
 
-    assert "does not contain a cursor" in queue("results", "--cursor", "urls.txt", code=2).stderr
-    assert queue("results", "--cursor", "missing/cursor", code=2).stdout == ""
-    assert [len(queue("results", "--cursor", "cursor").stdout.splitlines()) for _ in range(2)] == [3, 0]
-    follower = start("queue", "q", "results", "--cursor", "cursor", "--follow", env=env)
+    consume = ("results", "--exec", "cat", "--cursor")
+    assert "does not contain a cursor" in queue(*consume, "urls.txt", code=2).stderr
+    assert queue(*consume, "missing/cursor", code=2).stdout == ""
+    assert [len(queue(*consume, "cursor").stdout.splitlines()) for _ in range(2)] == [3, 0]
+    follower = start("queue", "q", *consume, "cursor", "--follow", env=env)
     for name in "de":
         queue("add", "--task", "http", "--arg", f"url={site.url}/{name}")
         assert json.loads(follower.stdout.readline())["value"]["url"].endswith(name)
         if name == "d":
-            assert "another command" in queue("results", "--cursor", "cursor", code=2).stderr
+            assert "another command" in queue(*consume, "cursor", code=2).stderr
             main.restart_coordinator()
     assert len(queue("results").stdout.splitlines()) == 5
     assert ignareo("queues", env=env).stdout.splitlines()[1].split()[:3] == ["q", "open", "yes"]
@@ -431,10 +432,9 @@ def test_the_command_acknowledges_only_what_it_has_written(cluster):
     main.member("node", "--join", main.gossip)
     queue.settle()
     words = ("queue", "q", "results", "--cursor", "cursor", "--coordinator", main.url)
-    broken = start(*words)
-    broken.stdout.close()
-    assert (broken.wait(TIMEOUT_S) != 0, os.path.exists("cursor"), queue.segments()[0]) == (True, False, first)
-    broken.stderr.close()
+    with open("/dev/full", "w") as full:
+        code = subprocess.call([PROGRAM, *words], stdout=full, env=ENVIRONMENT, timeout=TIMEOUT_S)
+    assert (code, os.path.exists("cursor"), queue.segments()[0]) == (1, False, first)
     until(lambda: status(main, queue.path)["ok"] == 3)
     with open("out.ndjson", "a") as output:
         print('{"torn', end="", file=output, flush=True)

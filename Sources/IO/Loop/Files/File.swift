@@ -61,6 +61,13 @@ package final class File: Sendable {
     ownsDescriptor = true
   }
 
+  /// Creates an empty file that exists only in memory, with memfd_create(2).
+  package init(inMemoryNamed name: String) throws(FileError) {
+    descriptor = try FileError.check(shim_memory_file(name), "create a memory file for \(name)")
+    self.name = name
+    ownsDescriptor = true
+  }
+
   private init(standardStream descriptor: Int32, name: String) {
     // If stdout or stderr was closed at startup, `ProcessSetup` has reopened it as `/dev/null`, where writes would
     // succeed and the output would be lost silently. Use an invalid descriptor so that writes fail.

@@ -5,6 +5,8 @@ import Glibc
 package struct FileStatus: Equatable, Sendable {
   package let isRegular: Bool
   package let isDirectory: Bool
+  /// Whether it is a device such as a terminal or `/dev/null`.
+  package let isCharacterDevice: Bool
   package let size: Int
   package let inode: UInt
   /// The modification time (mtime), since the Unix epoch.
@@ -33,6 +35,7 @@ package struct FileStatus: Equatable, Sendable {
   private init(_ status: stat) {
     isRegular = status.st_mode & S_IFMT == S_IFREG
     isDirectory = status.st_mode & S_IFMT == S_IFDIR
+    isCharacterDevice = status.st_mode & S_IFMT == S_IFCHR
     size = status.st_size
     inode = status.st_ino
     modified = Duration(status.st_mtim)

@@ -23,7 +23,9 @@ struct ChildStreams {
       output = try Self.pipe(.fromChild, command.output)
       errors = try Self.pipe(.fromChild, command.errors)
       if command.parentDeathSignal != nil { lifeline = try ChildPipe(.toChild) }
-      if [command.input, command.output, command.errors].contains(.null) { nullDescriptor = try Self.openNull() }
+      if [command.input, command.output, command.errors].contains(where: \.isNull) {
+        nullDescriptor = try Self.openNull()
+      }
     } catch {
       close()
       throw error
@@ -40,6 +42,7 @@ struct ChildStreams {
       case .inherited: nil
       case .null: nullDescriptor
       case .pipe: pipe?.childEnd
+      case .file(let file): file.descriptor
       }
     }
     return standard + (lifeline.map { [$0.childEnd] } ?? [])
@@ -62,7 +65,7 @@ struct ChildStreams {
   private static func pipe(
     _ direction: ChildPipe.Direction, _ stream: ProcessCommand.Stream
   ) throws(LoopError) -> ChildPipe? {
-    stream == .pipe ? try ChildPipe(direction) : nil
+    stream.isPipe ? try ChildPipe(direction) : nil
   }
 
   private static func openNull() throws(LoopError) -> Int32 {

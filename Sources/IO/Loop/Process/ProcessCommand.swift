@@ -9,6 +9,11 @@ package struct ProcessCommand: Sendable {
     /// The stream is `/dev/null`.
     case null
     case pipe
+    /// The child shares this open file, including its offset.
+    case file(File)
+
+    var isPipe: Bool { if case .pipe = self { true } else { false } }
+    var isNull: Bool { if case .null = self { true } else { false } }
   }
 
   /// The path of the executable. `PATH` is not searched.
@@ -23,6 +28,8 @@ package struct ProcessCommand: Sendable {
   /// The signal that the child's process group receives when this process exits, even by crashing or being killed.
   /// `ChildProcess` arranges this; `spawn` does not.
   package var parentDeathSignal: Int32?
+  /// Whether the child's process group is in a new session, which has no controlling terminal.
+  package var startsSession = false
   /// The `RLIMIT_NOFILE` of the child and its descendants; nil inherits this process's limit.
   package var openFileLimit: Int?
   /// A marker that the child and its descendants inherit, so that `StrayProcesses` can find them later. It is stored in
@@ -66,14 +73,17 @@ package struct ProcessCommand: Sendable {
 }
 
 extension ProcessCommand {
+  /// The value of `POSIX_SPAWN_SETSID`, which glibc defines only with `_GNU_SOURCE`.
+  private static let spawnSetSID: Int32 = 0x80
+
   /// Spawns the child in its own process group, with no signals blocked or ignored. The child gets `descriptors[i]` as
   /// its file descriptor `i`. Its descriptors from `descriptors.count` upward are closed.
   ///
   /// The calling thread blocks until the child has called exec, which takes about a millisecond. A failure to start is
   /// therefore thrown from this call.
   ///
-  /// - Parameter descriptors: each must be at least `ChildPipe.minChildDescriptor`, so that the `dup2` for one entry
-  ///   cannot overwrite another entry. If entry `i` is nil, the child inherits this process's descriptor `i`.
+  /// - Parameter descriptors: entry `i` must be above `i`, so that the `dup2` for an earlier entry cannot overwrite it.
+  ///   If it is nil, the child inherits this process's descriptor `i`.
   func spawn(_ descriptors: [Int32?]) throws(LoopError) -> pid_t {
     var actions = posix_spawn_file_actions_t()
     posix_spawn_file_actions_init(&actions)
@@ -93,7 +103,8 @@ extension ProcessCommand {
     _ = shim_spawn_closes_from(&actions, Int32(descriptors.count))
     Self.resetSignals(&attributes)
     posix_spawnattr_setpgroup(&attributes, 0)
-    let flags = POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF
+    let flags =
+      (startsSession ? Self.spawnSetSID : POSIX_SPAWN_SETPGROUP) | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF
     posix_spawnattr_setflags(&attributes, Int16(flags))
     var pid = pid_t()
     let failure = posix_spawn(&pid, executable, &actions, &attributes, arguments + [nil], environment + [nil])

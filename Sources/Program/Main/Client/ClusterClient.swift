@@ -86,17 +86,23 @@ struct ClusterClient: Sendable {
   static func runUntilSignal(
     _ flags: ScannedFlags, _ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode
   ) throws -> ExitCode {
-    try run(flags) { try await $0.untilSignal(body) }
+    try run(flags) { try await $0.untilSignal(running: body) }
   }
 
-  /// Runs `body`. The first signal cancels `body`, and a second signal exits the process. A second SIGHUP does not,
-  /// because a closing terminal may send SIGHUP twice.
+  /// Runs `body`. The first signal cancels `body`, and a second signal exits the process.
+  ///
+  /// - Parameters:
+  ///   - repeatable: the signals that never exit the process. A closing terminal may send SIGHUP twice.
+  ///   - onStop: called with the first signal.
   func untilSignal(
-    of numbers: [Int32] = [SIGINT, SIGTERM], _ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode
+    of numbers: [Int32] = [SIGINT, SIGTERM], repeatable: [Int32] = [SIGHUP],
+    onStop: @escaping (Int32) -> Void = { _ in },
+    running body: @escaping @Sendable (ClusterClient) async throws -> ExitCode
   ) async throws -> ExitCode {
     let bodyTask = loop.spawn { try await body(self) }
     let signals = try Signals(numbers, on: loop) { number in
-      if bodyTask.isCancelled, number != SIGHUP { exit(ExitCode.interrupted.rawValue) }
+      if !bodyTask.isCancelled { onStop(number) }
+      if bodyTask.isCancelled, !repeatable.contains(number) { exit(ExitCode.interrupted.rawValue) }
       bodyTask.cancel()
     }
     defer { signals.close() }

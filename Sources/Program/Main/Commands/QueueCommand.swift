@@ -1,4 +1,5 @@
 import Flags
+import Loop
 
 /// `ignareo queues` and `ignareo queue`. A queue accepts tasks and produces results indefinitely. The coordinator
 /// stores it as a chain of batches.
@@ -19,16 +20,17 @@ enum QueueCommand {
     examples: [
       "ignareo queue orders create --limit 20/s",
       "ignareo queue orders add tasks.ndjson",
-      "ignareo queue orders results --cursor orders.cursor --follow >> results.ndjson",
+      "ignareo queue orders results --cursor orders.cursor --follow --exec 'python3 load.py'",
       "ignareo queue orders retry --code connect",
     ],
     details: """
       create: repeating it with the same options only replaces the values of --secret.
       add: FILE and its flags are as for `ignareo add`. It is added atomically, at most 64 MiB per call. An \
       --idempotency-key is certain to be remembered only in the two newest batches.
-      results: prints one result per line (NDJSON). With --cursor it continues after the last page that it printed, \
-      and acknowledges each page; a crash may repeat one page. From then on, the queue keeps the results that this \
-      cursor has not read. Without --cursor, it prints all results that are kept.
+      results: prints one result per line (NDJSON). With --cursor it continues after the last page that was \
+      processed, and acknowledges each page; a crash may repeat one page. From then on, the queue keeps the results \
+      that this cursor has not read. A page is processed once the command of --exec has exited with 0, or else once \
+      it is written to a file or a terminal; a pipe is refused. Without --cursor, it prints all results that are kept.
       forget: stops keeping results for a cursor, given by its name or its file.
       errors: shows its dead letters by cause: the tasks that ended `error` or `unknown`, and were neither retried \
       nor discarded. They outlive their results.
@@ -46,6 +48,7 @@ enum QueueCommand {
   ) { flags in
     let name = try PoolPlan.name(of: "queue", flags)
     let action = try QueueAction(on: name, flags)
+    if case .results(let options) = action, options.command != nil { Signals.block(QueueReader.stopSignals) }
     return try ClusterClient.show(flags, as: QueueText.details) { try await action.run(on: name, $0) }
   }
 }
