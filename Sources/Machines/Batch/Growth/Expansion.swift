@@ -1,5 +1,5 @@
 package import Clockwork
-import JSON
+package import JSON
 package import Messages
 
 /// A unit of work that turns the additions of some durable results into a `TaskOffer`. A result's additions are the
@@ -45,22 +45,17 @@ package struct Expansion: Sendable {
   ///
   /// - Parameters:
   ///   - results: the journal records of the results in `seqs`.
-  ///   - parent: returns the stored task with the given index, or nil if its record is corrupt.
-  package func offer(of results: [JournalRecord], parent: (Int) -> (bytes: ArraySlice<UInt8>, scope: OnceScope?)?)
-    -> TaskOffer
-  {
-    offer(of: results, scope: { parent($0)?.scope }) { index in
-      let parent = ParentTask(parent(index).map { JSONValue(trusted: $0.bytes) })
+  ///   - parent: returns the task with the given index as it was submitted, or nil if its record is corrupt.
+  package func offer(of results: [JournalRecord], parent: (Int) -> JSONValue?) -> TaskOffer {
+    offer(of: results) { index in
+      let parent = ParentTask(parent(index))
       return { child throws(TaskSpecError) in try parent.spec(of: child) }
     }
   }
 
-  /// - Parameters:
-  ///   - scope: returns the scope of the parent with the given index, which its children join.
-  ///   - resolver: given a parent's index, returns the function that turns each of its children into a task.
+  /// - Parameter resolver: given a parent's index, returns the function that turns each of its children into a task.
   package func offer(
-    of results: [JournalRecord], scope: (Int) -> OnceScope? = { _ in nil },
-    resolver: (Int) -> (ChildTask) throws(TaskSpecError) -> TaskSpec
+    of results: [JournalRecord], resolver: (Int) -> (ChildTask) throws(TaskSpecError) -> TaskSpec
   ) -> TaskOffer {
     var stored: [Int: ArraySlice<UInt8>] = [:]
     for case .result(let result) in results { stored[Int(result.seq)] = result.additions }
@@ -75,8 +70,7 @@ package struct Expansion: Sendable {
         offer.append(Self.placeholder(id: nil), refusal: .failure(.internal, message: lost))
         continue
       }
-      let parent = entry.parent
-      bytes += Self.append(additions.children, of: parent, in: scope(parent), resolver(parent), to: &offer)
+      bytes += Self.append(additions.children, of: entry.parent, in: entry.scope, resolver(entry.parent), to: &offer)
       offer.appendAllButChildren(of: additions)
     }
     return offer

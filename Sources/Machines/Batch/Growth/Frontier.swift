@@ -40,8 +40,8 @@ struct Frontier: Sendable {
   private(set) var context: BatchContext?
   /// The code that the client has uploaded for the batch's tasks.
   private(set) var code = BatchCode()
-  /// Whether any task has a `OnceScope`. A key from a result then says nothing without its parent's scope.
-  var hasScopes = false
+  /// Unlike the rest, this includes tasks that are not durable yet. Those have no results, so it is not read for them.
+  var scopes = OnceScopeTable()
 
   /// Whether there are keys, a context or code to pass on to a retry (a new batch that runs tasks of this one again).
   var hasHistory: Bool { keys.count > 0 || context != nil || !code.isEmpty }

@@ -30,7 +30,7 @@ struct GrowthRecovery: Sendable {
 
   mutating func apply(_ task: JournalRecord.TaskRecord) {
     if let key = task.once { apply(keys: CollectionOfOne(key)) }
-    if task.scope != nil { frontier.hasScopes = true }
+    frontier.scopes.append(task.scope, at: Int(task.index))
   }
 
   mutating func apply(keys: some Sequence<OnceKey>) {

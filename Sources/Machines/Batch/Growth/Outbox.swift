@@ -71,14 +71,14 @@ struct Outbox {
     var reserved = [OnceKey]()
     // The keys of children whose site has reached its quota.
     var overQuota: [OnceKey] = []
+    let scope = frontier.scopes[result.index]
     for child in additions.children {
       if let quota = child.siteQuota, quota.replaced != nil {
         // `replaced` is set for the target of a redirect. The redirected task then stops counting toward its site's
         // quota, even if the target is a duplicate. Record the site, because its later children may fit again.
         if reserve(quota.site, for: additions) { reserved.append(quota.site) }
-      } else if let key = child.once, !frontier.hasScopes {
-        // Drop the child if the batch or an earlier queued child has its key. A scoped key is known only once the
-        // expansion has read the parent's record.
+      } else if let key = child.once?.qualified(by: scope) {
+        // `once` is the child's deduplication key. Drop the child if the batch or an earlier queued child has that key.
         if frontier.hasAccepted(key) || isQueued(key, before: additions) { continue }
         // Also drop the child if its site is at its quota, unless a queued redirect will free some of that quota.
         if let quota = child.siteQuota, frontier.hasExhausted(quota), !isQueued(quota.site, before: additions) {
@@ -129,7 +129,7 @@ struct Outbox {
   /// - Parameters:
   ///   - durable: the last `seq` that is durable.
   ///   - haveAllEnded: whether every task of the batch has a durable result.
-  mutating func next(of batch: UUIDv7, durable: Int, haveAllEnded: Bool) -> Expansion? {
+  mutating func next(of batch: UUIDv7, durable: Int, haveAllEnded: Bool, scopes: OnceScopeTable) -> Expansion? {
     guard currentExpansion == nil, !immediate.entries.isEmpty || !nextLevel.entries.isEmpty else { return nil }
     var group = immediate.prefix(through: durable, bytes: limits.expansionBytes)
     if group.isEmpty {
@@ -138,6 +138,7 @@ struct Outbox {
       if isLevelComplete { levelEnd = durable }
       group = nextLevel.prefix(through: levelEnd, bytes: limits.expansionBytes)
     }
+    for position in group.indices { group[position].scope = scopes[group[position].parent] }
     if !group.isEmpty { currentExpansion = Expansion(batch: batch, group, maxOfferBytes: limits.offerBytes) }
     return currentExpansion
   }

@@ -14,4 +14,6 @@ struct PendingAdditions: Sendable {
   let isBreadthFirst: Bool
   /// The deduplication keys that the `Outbox` (the queue of these references) has reserved for the children.
   var keys: [OnceKey] = []
+  /// The parent's scope, which its children join. It is set when the expansion begins.
+  var scope: OnceScope?
 }

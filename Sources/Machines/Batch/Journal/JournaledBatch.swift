@@ -149,7 +149,7 @@ struct JournaledBatch {
   // MARK: Tasks that results add
 
   mutating func expandIfDue(into output: inout JournalOutput) {
-    if let next = outbox.next(of: id, durable: published, haveAllEnded: published >= total) {
+    if let next = outbox.next(of: id, durable: published, haveAllEnded: published >= total, scopes: frontier.scopes) {
       output.emit(.expand(next))
     }
   }

@@ -83,7 +83,7 @@ package struct TaskLog: IntakeLog {
   }
 
   private mutating func write(_ spec: TaskSpec, once: OnceKey?, scope: OnceScope?, isRefused: Bool) -> LogChunk? {
-    if scope != nil { frontier.hasScopes = true }
+    frontier.scopes.append(scope, at: writer.total)
     let record = JournalRecord.TaskRecord(
       index: UInt32(writer.total), lane: lane(of: spec.traits), attempts: UInt16(clamping: spec.attempts),
       isRepeatable: spec.isRepeatable, followsType: spec.followsType, isRefused: isRefused,

@@ -48,7 +48,7 @@ package struct TaskOffer: Sendable {
 
   /// - Parameter child: supplies the quotas, and a `once` key that takes precedence over the task's own key.
   mutating func append(_ task: TaskSpec, for child: ChildTask?, refusal: TaskEnd.Detail? = nil) {
-    let once = child?.once.map { task.scope?.qualify($0) ?? $0 } ?? task.once
+    let once = child?.once?.qualified(by: task.scope) ?? task.once
     entries.append(.task(task, once: once, quota: child?.quota, siteQuota: child?.siteQuota, refusal: refusal))
     shortestDelay = count == 0 ? task.traits.delay : min(shortestDelay, task.traits.delay)
     count += 1

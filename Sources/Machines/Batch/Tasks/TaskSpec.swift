@@ -152,9 +152,8 @@ package struct TaskSpec: Sendable {
 
   /// Returns the task as a member of `scope`, if that is not nil.
   package consuming func joining(_ scope: OnceScope?) -> TaskSpec {
-    guard let scope else { return self }
     self.scope = scope
-    once = once.map(scope.qualify)
+    once = once?.qualified(by: scope)
     return self
   }
 

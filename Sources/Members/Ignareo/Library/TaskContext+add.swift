@@ -18,7 +18,7 @@ extension TaskContext {
   /// - Parameters:
   ///   - task: The task to add.
   ///   - once: A deduplication key, such as a URL. The batch accepts only the first task with each key, and ignores the
-  ///     others. Defaults to `nil`, which disables deduplication.
+  ///     others. In a queue, each submitted task has its own keys. Defaults to `nil`, which disables deduplication.
   /// - Throws: A `TaskFailure`. Its code is `badArguments` if the current task is not part of a batch, because no
   ///   coordinator sent it. Its code is `tooLarge` if the new task exceeds 1 MiB or is nested too deeply, or if the
   ///   attempt would add more than 100,000 tasks or 32 MiB in total. Its code is `internal` if the attempt has ended.

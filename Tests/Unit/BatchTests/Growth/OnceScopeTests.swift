@@ -27,6 +27,13 @@ import Testing
       }
     }
 
+    /// Whether each result has stored any children.
+    var storesChildren: [Bool] {
+      JournalBench.records(in: bench.durable(id, .results)).compactMap {
+        if case .result(let result) = $0 { !result.additions.isEmpty } else { nil }
+      }
+    }
+
     func submit(_ names: [String]) {
       var offer = TaskOffer(names.map(JournalBench.task))
       offer.queueSegment = 1
@@ -51,7 +58,8 @@ import Testing
     }
 
     func restart() {
-      let (tasks, results) = (bench.durable(id, .tasks), bench.durable(id, .results))
+      let tasks = bench.durable(id, .tasks)
+      let results = bench.durable(id, .results)
       let recovery = JournalBench.recover(tasks: tasks, results: results)
       bench = JournalBench(logs: [LogID(id, .tasks): tasks, LogID(id, .results): results])
       bench.feed(.batchRestored(RestoredBatch(id: id, recovery: recovery, acceptedAt: .zero, losses: [])))
@@ -90,6 +98,25 @@ import Testing
     #expect(segment.names.dropFirst(6) == ["z", "z"])
     segment.end([3, 5, 6, 7], adding: Self.children("x", "z", "last", inField: inField))
     #expect(segment.names.dropFirst(8) == ["last", "last"])
+  }
+
+  @Test("a job's duplicates take no space in the result log", arguments: [false, true])
+  func duplicates(restarts: Bool) {
+    let segment = Segment()
+    segment.submit(["a", "b"])
+    segment.end([0], adding: Self.children("x", "y"))
+    if restarts { segment.restart() }
+    segment.end([2, 1], adding: Self.children("x", "y"))
+    #expect(segment.storesChildren == [true, false, true])
+  }
+
+  @Test("a task that replaces a rolled back one does not get its scope")
+  func rollBack() {
+    var table = OnceScopeTable()
+    let scope = OnceScope(segment: 1, index: 2)
+    for index in 2...3 { table.append(scope, at: index) }
+    table.append(nil, at: 3)
+    #expect((0...4).map { table[$0] } == [nil, nil, scope, nil, nil])
   }
 
   @Test("stored jobs keep their shared strings, which do not count for new jobs", arguments: [false, true])

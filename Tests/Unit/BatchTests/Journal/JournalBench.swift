@@ -133,9 +133,9 @@ final class JournalBench {
       events.append(refusal.map { "refuse \($0)" } ?? "acknowledge")
     case .deliver(_, let seq, let last): events.append("deliver \(seq + 1)...\(last)")
     case .expand(let expansion):
-      var parents: [Int: (bytes: ArraySlice<UInt8>, scope: OnceScope?)] = [:]
+      var parents: [Int: JSONValue] = [:]
       for case .task(let task) in Self.records(in: durable(expansion.batch, .tasks)) {
-        parents[Int(task.index)] = (task.bytes, task.scope)
+        parents[Int(task.index)] = JSONValue(trusted: task.bytes)
       }
       let offer = expansion.offer(of: Self.records(in: durable(expansion.batch, .results)), parent: { parents[$0] })
       responses.append(.expanded(expansion.batch, offer, at: Self.time))

@@ -130,7 +130,8 @@ final class RetriedTasks: @unchecked Sendable {
   }
 
   private func add(_ task: ArraySlice<UInt8>, from original: JournalTask) {
-    let (index, target) = (original.index, draft.total)
+    let index = original.index
+    let target = draft.total
     draft.tasks.add(draft.tasks.reader(task).map { $0.joining(original.scope) }, line: index)
     // Link the old index to the new one, unless the draft rejected the task.
     if draft.total > target, links?.add(index, of: batch.id, as: target) == false { links = nil }
