@@ -74,7 +74,7 @@ struct ResultsPlan {
     // `.lines` is the default format, NDJSON. `split` is set if each result is split into several rows.
     mayBeTable =
       !flags.has(.json) && outputChoice.path == nil && outputChoice.format == .lines && outputChoice.split == nil
-    expectsFinishedBatch = !follow && !flags.has("after") && (outputChoice.path ?? "-") != "-"
+    expectsFinishedBatch = !follow && !flags.has("after") && !["-", "/dev/stdout"].contains(outputChoice.path ?? "-")
     if flags.has(.json), outputChoice.format != .lines {
       throw flags.error(.json, "the results cannot be JSON and a table of \(outputChoice.format) at once")
     }
@@ -138,10 +138,11 @@ struct ResultsPlan {
     guard expectsFinishedBatch, batch["open"]?.bool != true, let status = BatchStatus(batch), !status.hasEnded else {
       return
     }
+    let written = Quantity.counted(writer.count, statuses.isEmpty ? "result" : "matching result")
     throw Failure(
-      "the batch had not finished\(status.isPaused ? " and is paused" : ""), so the file may be incomplete: it has "
-        + "\(Quantity.counted(writer.count, "result")), and the batch has \(Quantity.counted(status.total, "task")). "
-        + "Add --follow to wait for all results.")
+      "the batch had not finished, so the file may be incomplete: it has \(written), and the batch has "
+        + "\(Quantity.counted(status.total, "task")). Add --follow to wait for all results."
+        + (status.isPaused ? " The batch is paused; `ignareo why \(id)` explains it." : ""))
   }
 
   /// Completes the output, and derives the exit code from the batch's status.
