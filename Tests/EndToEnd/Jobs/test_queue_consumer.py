@@ -113,6 +113,30 @@ def test_the_command_does_not_outlive_the_consumer(running, number):
     until(lambda: has_ended(pid))
 
 
+def test_a_frozen_coordinator_does_not_delay_the_end(running):
+    consumer, queue, _ = running
+    queue.main.coordinator.send_signal(signal.SIGSTOP)
+    consumer.terminate()
+    consumer.stderr.readline()
+    pathlib.Path("release").write_text("\n")
+    # A request's own timeout is a minute.
+    assert (consumer.wait(40), CURSOR.exists()) == (0, True)
+
+
+@pytest.mark.parametrize("code", [0, 1])
+def test_what_a_command_leaves_running_is_stopped_only_after_a_failure(cluster, code):
+    main = cluster()
+    filled(main, [1])
+    os.mkfifo("release")
+    consumer = start(*words(main, "--exec", f"(read line < release; echo finished) & echo $!; exit {code}"))
+    pid = int(consumer.stdout.readline())
+    assert consumer.wait(TIMEOUT_S) == code
+    if code == 0:
+        assert not has_ended(pid)
+        pathlib.Path("release").write_text("\n")
+    assert finish(consumer).stdout == ("" if code else "finished\n")
+
+
 def test_an_idle_follower_ends_on_sigterm(running):
     consumer, queue, _ = running
     pathlib.Path("release").write_text("\n")

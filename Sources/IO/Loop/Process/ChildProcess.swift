@@ -11,7 +11,7 @@ package protocol ChildProcessDelegate: AnyObject {
   /// Called when the stdin queue falls to the low watermark after `isCongested` was true.
   func childDrained(_ child: ChildProcess)
   /// Called after the child has exited; no callback follows. By then, all of the child's output has been delivered, and
-  /// any other processes in its process group have been sent SIGKILL.
+  /// any other processes in its process group have been sent SIGKILL, unless the command has `sparesGroup`.
   func child(_ child: ChildProcess, ended end: ProcessTermination)
 }
 
@@ -54,6 +54,9 @@ package final class ChildProcess: @unchecked Sendable {
   /// kernel sends `ProcessCommand.parentDeathSignal` to the child's process group. Normally it stays open until the
   /// child is reaped. Nil if the command has no `parentDeathSignal`.
   private let lifeline: Int32?
+  private let sparesGroup: Bool
+  /// A copy of the lifeline's read end, through which its signal can be turned off. Nil unless `sparesGroup` is set.
+  private var lifelineSwitch: Int32?
   private var exitWatch: ExitWatch?
   /// The number of bytes written to stdin that the child never read. Set when the child is reaped.
   package private(set) var unreadBytes = 0
@@ -74,11 +77,13 @@ package final class ChildProcess: @unchecked Sendable {
     }
     Self.spawnCounter.withLock { $0 += 1 }
     lifeline = streams.lifeline?.parentEnd
+    sparesGroup = command.sparesGroup
     if let lifeline = streams.lifeline, let signal = command.parentDeathSignal {
       // Set `O_ASYNC` on the read end, so that the kernel signals the child's group when the write end closes. The
       // setting belongs to the open file description, so it persists in the child after the parent closes its copy of
       // the read end. A failure is ignored: a child whose stdin is a pipe can still detect the parent's death by EOF.
       _ = shim_signal_group_at_close(lifeline.childEnd, pid, signal)
+      if sparesGroup { lifelineSwitch = fcntl(lifeline.childEnd, F_DUPFD_CLOEXEC, 0) }
     }
     streams.closeChildEnds()
     exitWatch = ExitWatch(pid, on: loop, usesPidfd: usesPidfd) { [self] isReapable in handleExit(isReapable) }
@@ -201,13 +206,14 @@ package final class ChildProcess: @unchecked Sendable {
   /// - Parameter isReapable: false if other code has already reaped the child. No signal is sent in that case.
   private func reap(_ isReapable: Bool = true) {
     state = .reaping
-    if isReapable { send(SIGKILL) }
+    if isReapable, !sparesGroup { send(SIGKILL) }
     output?.drainAndClose()
     errors?.drainAndClose()
     unreadBytes = input?.closeDiscardingUnread() ?? 0
     var status: Int32 = 0
     let end = waitpid(pid, &status, WNOHANG) == pid ? ProcessTermination(waitStatus: status) : .unknown
-    if let lifeline { close(lifeline) }
+    if let lifelineSwitch, end == .exited(status: 0) { _ = fcntl(lifelineSwitch, F_SETFL, 0) }
+    for case let descriptor? in [lifeline, lifelineSwitch] { close(descriptor) }
     state = .reaped
     exitWatch = nil
     let delegate = delegate

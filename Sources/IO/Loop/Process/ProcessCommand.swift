@@ -28,6 +28,9 @@ package struct ProcessCommand: Sendable {
   /// The signal that the child's process group receives when this process exits, even by crashing or being killed.
   /// `ChildProcess` arranges this; `spawn` does not.
   package var parentDeathSignal: Int32?
+  /// Whether the processes that the child leaves behind may finish, as under a shell, instead of being killed. Unless
+  /// the child exits with 0, they get `parentDeathSignal`.
+  package var sparesGroup = false
   /// Whether the child's process group is in a new session, which has no controlling terminal.
   package var startsSession = false
   /// The `RLIMIT_NOFILE` of the child and its descendants; nil inherits this process's limit.

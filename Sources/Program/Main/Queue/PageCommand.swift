@@ -43,8 +43,10 @@ final class PageCommand: ChildProcessDelegate, @unchecked Sendable {
     command.input = .file(page)
     // Otherwise a password prompt would stop the command forever, as a background job of the user's terminal.
     command.startsSession = true
-    // The next start repeats the page, and must not overlap with this run.
+    // The next start repeats the page, and should not overlap with this run.
     command.parentDeathSignal = SIGTERM
+    // A shell does not wait for `load` in `tee >(load)`, which would lose the page if it were killed.
+    command.sparesGroup = true
     try ChildProcess(command, on: loop).delegate = self
   }
 

@@ -18,6 +18,7 @@ struct QueueReader {
   ]
   /// The signals that must be blocked with `--exec`.
   static let stopSignals = [SIGINT, SIGTERM]
+  private static let stopTimeout = Duration.seconds(3)
 
   struct Options: Sendable {
     fileprivate let cursorPath: String?
@@ -75,13 +76,12 @@ struct QueueReader {
     return "\(directory == "/" ? "" : directory)/\(path[start...])"
   }
 
-  private let queueName: String
+  private let queue: QueueClient
   private let options: Options
   private let client: ClusterClient
-  private var queue: QueueClient { QueueClient(client.coordinator, name: queueName) }
 
   init(of name: String, _ options: Options, _ client: ClusterClient) {
-    queueName = name
+    queue = QueueClient(client.coordinator, name: name)
     self.options = options
     self.client = client
   }
@@ -173,10 +173,13 @@ struct QueueReader {
     }
   }
 
-  /// Tries once, in a task that is not cancelled. A failure is harmless, because the next start acknowledges the cursor.
+  /// Tries briefly, in a task that is not cancelled yet. A failure is harmless, because the next start acknowledges the
+  /// cursor.
   private func acknowledgeWhileStopping(_ cursor: String, as name: String) async {
-    let queue = QueueClient(client.withoutWaiting.coordinator, name: queueName)
-    _ = try? await client.loop.spawn { try await queue.acknowledge(cursor, name: name) }.value
+    let request = client.loop.spawn { [queue] in try await queue.acknowledge(cursor, name: name) }
+    let deadline = client.loop.schedule(after: Self.stopTimeout) { request.cancel() }
+    _ = await request.result
+    deadline.cancel()
   }
 
   private func failure(_ error: ClientError) -> Failure {
