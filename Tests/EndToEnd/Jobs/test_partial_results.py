@@ -6,7 +6,7 @@ import pathlib
 from harness import table, until
 from test_dead_letters import command
 from test_full_store import status
-from test_queues import ECHO, LATE
+from test_queues import ECHO, LATE, Queue
 
 
 def started(main, **options):
@@ -24,11 +24,17 @@ def test_the_file_of_a_running_batch_is_written_but_is_no_success(cluster):
     assert len(table("out.csv")) == 3
     command(main, "results", batch, "--status", "error", "-o", "errors.ndjson", code=1)
 
-    for snapshot in ((), ("-o", "-")):
+    for snapshot in ((), ("-o", "-"), ("-o", "/dev/stdout")):
         assert len(command(main, "results", batch, *snapshot).stdout.splitlines()) == 3
     command(main, "results", batch, "--after", "0", "-o", "after.ndjson")
     command(main, "results", started(main, open=True), "-o", "open.ndjson")
-    assert [pathlib.Path(f"{name}.ndjson").read_text().count("\n") for name in ("after", "open")] == [3, 3]
+    command(main, "results", batch, "--data", "data", "-o", "data.ndjson")
+    queue = Queue(main)
+    segment = queue.add(*[ECHO] * 3, LATE)
+    queue.read(3)
+    command(main, "results", segment, "-o", "segment.ndjson")
+    for name in ("after", "open", "data", "segment"):
+        assert pathlib.Path(f"{name}.ndjson").read_text().count("\n") == 3
 
     main.call(f"/batches/{batch}", method="DELETE")
     until(lambda: "finished_at" in status(main, f"/batches/{batch}"))
