@@ -113,7 +113,11 @@ class Encoder:
     def _object(self, value: Any) -> Any:
         kind = type(value)
         if COLLECTIONS.get(kind.__name__) is kind:
-            return tagged(kind.__name__, self.encode(list(value)))
+            items = self.encode(list(value))
+            if kind in (set, frozenset):
+                # Hash order differs between processes, and the items themselves may not be comparable.
+                items.sort(key=ENCODER.encode)
+            return tagged(kind.__name__, items)
         if MAPPINGS.get(kind.__name__) is kind:
             return tagged(kind.__name__, self._dictionary(value))
         if self._pickler is None or self._pickler.is_importable(kind):

@@ -5,8 +5,10 @@ import collections
 import dataclasses
 import datetime
 import json
+import os
 import pickle
 import random
+import subprocess
 import sys
 import uuid
 import zoneinfo
@@ -210,3 +212,12 @@ def test_generated_values(shipping):
     for seed, value in enumerate(given):
         assert typed(through_json(value)) == typed(value), seed
     assert typed(list(shipping.map(calls.identity, given[:200], timeout=WAIT_S))) == typed(given[:200])
+
+
+def test_a_set_has_the_same_json_in_every_process():
+    program = """
+from ignareo import tasks
+print(tasks.to_json([{"ann", "bob", "cy", None, 7, (1, "a"), frozenset("xyz")}, {frozenset("abc"): 1}]))
+"""
+    environments = [{**os.environ, "PYTHONHASHSEED": seed, "PYTHONPATH": os.pathsep.join(sys.path)} for seed in "123"]
+    assert len({subprocess.check_output([sys.executable, "-c", program], env=env) for env in environments}) == 1
