@@ -50,13 +50,13 @@ def test_tasks_of_two_batches_share_a_session_from_any_task(cluster_with):
     assert shop.paths().count("/login") == 1
 
 
-@pytest.mark.parametrize(("name", "charges"), [("order", 1), ("released-order", 3)])
-def test_a_definition_charges_once(cluster_with, name, charges):
+@pytest.mark.parametrize("name", ["order", "order-by-name"])
+def test_a_function_charges_once(cluster_with, name):
     ledger = pathlib.Path(harness.write("ledger", [])).resolve()
     arguments = {"ledger": os.fspath(ledger), "shop": "http://127.0.0.1:1/"}
     [result] = run_batch(cluster_with("Definitions"), [{"task": name, "args": arguments, "attempts": 3}])
-    assert ledger.read_text().count("charged") == charges
-    assert (result["error"]["code"], result["error"]["may_have_executed"]) == ("connect", charges == 1)
+    assert ledger.read_text().count("charged") == 1
+    assert (result["error"]["code"], result["error"]["may_have_executed"]) == ("connect", True)
 
 
 def test_a_definition_without_arguments_is_spawned_and_added(cluster_with):

@@ -119,7 +119,7 @@ struct DefinitionTests {
     types.register(charge) { _, _ in try payments.chargeAndFail() }
     let check = TaskDefinition<Int, Void>("check", repeatable: true, summary: "repeats")
     types.register(check) { _, _ in try payments.chargeAndFail() }
-    types.register("checker", repeatable: false, summary: "spawns a check") { (amount: Int, context) -> Int in
+    types.register("checker", repeatable: true, summary: "spawns a check") { (amount: Int, context) -> Int in
       try await context.spawn(check, amount).value
       return 0
     }
@@ -133,18 +133,36 @@ struct DefinitionTests {
     #expect(try await payments.run(#""task":"parent""#, types) == (1, true))
     #expect(try await payments.run(#""task":"check","repeatable":false"#, types) == (1, true))
     #expect(try await payments.run(#""task":"check""#, types) == (3, false))
-    #expect(try await payments.run(#""task":"checker","repeatable":false"#, types) == (3, false))
+    #expect(try await payments.run(#""task":"checker""#, types) == (3, false))
   }
 
-  @Test("a type that is registered by name is retried unless it notes an effect", arguments: [false, true])
-  func registeredByName(notesEffect: Bool) async throws {
+  @Test("a type that is registered by name follows the rule of definitions", arguments: [false, true])
+  func registeredByName(isRepeatable: Bool) async throws {
     let payments = Payments()
     var types = TaskTypes()
-    types.register("charge", repeatable: false, summary: "charges a card") { (_: Int, context) -> Int in
-      if notesEffect { await Task.detached { context.noteEffect() }.value }
+    types.register("charge", repeatable: isRepeatable, summary: "charges a card") { (_: Int, _) -> Int in
       try payments.chargeAndFail()
       return 0
     }
-    #expect(try await payments.run(#""task":"charge""#, types) == (notesEffect ? 1 : 3, notesEffect))
+    types.register("parent", repeatable: false, summary: "retries a child") { (amount: Int, context) in
+      try await context.retry(Retry(tries: 3, delay: .zero, repeatable: false)) {
+        try await context.spawn("charge", amount).value
+      }
+    }
+    #expect(try await payments.run(#""task":"charge""#, types) == (isRepeatable ? 3 : 1, !isRepeatable))
+    #expect(try await payments.run(#""task":"charge","repeatable":false"#, types) == (1, true))
+    #expect(try await payments.run(#""task":"parent""#, types) == (isRepeatable ? 3 : 1, true))
+  }
+
+  @Test("a repeatable function can note an effect, also from another task")
+  func notedEffect() async throws {
+    let payments = Payments()
+    var types = TaskTypes()
+    types.register("charge", repeatable: true, summary: "charges a card") { (_: Int, context) -> Int in
+      await Task.detached { context.noteEffect() }.value
+      try payments.chargeAndFail()
+      return 0
+    }
+    #expect(try await payments.run(#""task":"charge""#, types) == (3, true))
   }
 }

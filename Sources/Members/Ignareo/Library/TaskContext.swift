@@ -52,7 +52,7 @@ public struct TaskContext: Sendable {
   /// library. Call this before the effect starts.
   ///
   /// Any failure of the attempt is then reported as possibly having taken effect, so a task that is not repeatable is
-  /// not retried. A non-repeatable `TaskDefinition` does this before its function starts.
+  /// not retried. The node does this before it starts the function of such a task.
   public func noteEffect() { run.shared.noteEffect() }
 
   /// Writes a message at the `info` level to the node's log, on standard error. Any of the batch's secrets that the

@@ -29,18 +29,8 @@ extension TaskTypes {
         isRepeatable: definition.isRepeatable, schema: definition.arguments.schema()
       ) { json throws(TaskFailure) in
         let arguments = try definition.arguments.decode(json)
-        return PreparedTask(isRepeatable: definition.isRepeatable) { context in
-          // The function may act through another library, where the node cannot see it.
-          let isOverridden = context.run.isAttempt && context.run.shared.declaredRepeatable == false
-          let mayAct = !definition.isRepeatable || isOverridden
-          if mayAct { context.noteEffect() }
-          do { return try definition.value.encode(try await run(arguments, context)) } catch var failure as TaskFailure
-            where mayAct
-          {
-            // A parent task sees this failure, and must not retry it either.
-            failure.mayHaveTakenEffect = true
-            throw failure
-          }
+        return .calling(isRepeatable: definition.isRepeatable) { context in
+          try definition.value.encode(try await run(arguments, context))
         }
       })
   }

@@ -50,10 +50,8 @@ public struct TaskTypes: Sendable {
   /// - Parameters:
   ///   - name: The name by which tasks refer to the type: 1 to 64 ASCII alphanumeric characters, `-`, `_` or `.`.
   ///   - repeatable: Whether a task may run again when it is unknown whether an attempt took effect, such as after the
-  ///     loss of a node. A submitted task can override this. If `false`, a task is retried only after a failure whose
-  ///     `TaskFailure.mayHaveTakenEffect` is `false`. Even then it is not retried if an earlier step of the attempt may
-  ///     have taken effect: a request with an unsafe HTTP method, such as `POST`, a non-repeatable child task of a
-  ///     registered type, or a call of `TaskContext.noteEffect()`. The node does not see what other libraries do.
+  ///     loss of a node. A submitted task can override this. If `false`, an attempt counts as having had an effect as
+  ///     soon as the function starts, so it is never retried. `TaskContext.retry` repeats the steps that are safe.
   ///   - summary: A one-line description of the type, which `GET /task-types` returns.
   ///   - timeout: The timeout of one attempt, for tasks that do not set their own. Defaults to 60 seconds.
   ///   - run: The function, which receives the decoded arguments and the task's context. If the arguments cannot be
@@ -69,7 +67,7 @@ public struct TaskTypes: Sendable {
         schema: ArgumentSchema.of(Arguments.self)
       ) { value throws(TaskFailure) in
         let arguments = try CodableArguments.decode(Arguments.self, from: value)
-        return PreparedTask(isRepeatable: repeatable) { context in
+        return .calling(isRepeatable: repeatable) { context in
           try CodableArguments.encode(try await run(arguments, context))
         }
       })

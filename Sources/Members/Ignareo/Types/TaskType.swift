@@ -96,6 +96,23 @@ package struct PreparedTask: Sendable {
     self.run = run
   }
 
+  /// A task that calls a user's function. The function may act through another library, where the node cannot see it.
+  /// So unless the task is repeatable, its attempt counts as having had an effect as soon as the function starts.
+  static func calling(isRepeatable: Bool, _ function: @escaping @Sendable (TaskContext) async throws -> JSONValue)
+    -> PreparedTask
+  {
+    PreparedTask(isRepeatable: isRepeatable) { context in
+      let isOverridden = context.run.isAttempt && context.run.shared.declaredRepeatable == false
+      guard !isRepeatable || isOverridden else { return try await function(context) }
+      context.noteEffect()
+      do { return try await function(context) } catch var failure as TaskFailure {
+        // A parent task sees this failure, and must not retry it either.
+        failure.mayHaveTakenEffect = true
+        throw failure
+      }
+    }
+  }
+
   /// Makes each attempt redact the given secrets from its result and its log lines.
   ///
   /// - Parameter isInURL: whether the request's URL contains a secret, so that redacting the result's `url` needs no

@@ -24,7 +24,7 @@ tasks.register(order) { order, context in
   try charge(order)
   try await context.session().post(order.shop).checked()
 }
-tasks.register("released-order", repeatable: false, summary: "the same, by name") { (order: Order, context) in
+tasks.register("order-by-name", repeatable: false, summary: "the same, by name") { (order: Order, context) in
   try charge(order)
   return try await context.session().post(order.shop).status
 }
