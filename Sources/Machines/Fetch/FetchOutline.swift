@@ -11,8 +11,8 @@ package struct FetchOutline {
   package private(set) var url: JSONValue?
   /// Whether all its methods are idempotent (RFC 9110, section 9.2.2).
   package private(set) var isRepeatable = true
-  /// Whether hedging (starting a second attempt while the first is slow) is forbidden. A POST or PATCH could be charged
-  /// twice, and a download or an upload would be made twice.
+  /// Whether hedging (starting a second attempt while the first is slow) is forbidden. It would send a write, or make
+  /// a download or an upload, twice.
   package private(set) var forbidsHedging = false
   /// Whether the task starts a crawl, or is a step of one.
   package private(set) var isCrawl = false
@@ -60,7 +60,7 @@ package struct FetchOutline {
       case .method where !value.isNull:
         let method = value.string?.uppercased() ?? ""
         isRepeatable = HTTPMethod.isIdempotent(method)
-        forbidsHedging = forbidsHedging || method == "POST" || method == "PATCH"
+        forbidsHedging = forbidsHedging || !(method == "GET" || method == "HEAD" || method == "OPTIONS")
       case .bodyFile: read(storedFile: value)
       case .files: value.forEachElement { if let file = $0["file"] { read(storedFile: file) } }
       case .save:

@@ -34,6 +34,27 @@ import Testing
     #expect(spec.isRepeatable && !spec.forbidsHedging && spec.destinationName == "shop.example")
   }
 
+  @Test(
+    "only a task whose requests are all reads can be hedged, even if it is declared repeatable",
+    arguments: ["get", "head", "options", "put", "delete", "post", "patch", "trace", "move"])
+  func hedging(method: String) throws {
+    let isRead = ["get", "head", "options"].contains(method)
+    let task = #"{"task":"http","repeatable":true,"args":{"url":"http://h/","method":"\#(method)"}}"#
+    #expect(try TaskSpec(JSONValue.parse(task)).forbidsHedging == !isRead)
+    guard !["options", "trace", "move"].contains(method) else { return }
+    let steps = #"{"get":"http://h/"},{"repeat":[{"\#(method)":"http://h/"}]},{"get":"http://h/"}"#
+    #expect(try Self.spec(steps).forbidsHedging == !isRead)
+  }
+
+  @Test("a stored task is hedged only if its record says so, which a DELETE in format 1 does not")
+  func storedHedging() {
+    func forbidsHedging(flags: UInt8) -> Bool {
+      var reader = RecordReader([0, 0, 0, 0, 0, 0, 0, 0, 1, 0, flags, 0, 0, 0, 0][...])
+      return JournalRecord.TaskRecord(&reader).forbidsHedging
+    }
+    #expect([1, 1 | 16, 1 | 128].map(forbidsHedging) == [true, true, false])
+  }
+
   @Test("a request nested in a block determines the flow's host and whether it can be repeated or hedged")
   func nested() throws {
     let step = #"{"repeat":[{"if":{},"do":[],"else":[{"post":"http://shop.example/"}]}]}"#

@@ -156,13 +156,21 @@ import Testing
     }
   }
 
-  @Test("a non-retryable error becomes the result, and the other copy is cancelled")
-  func finalError() throws {
+  @Test("a non-retryable error counts only from the last copy that runs", arguments: [true, false], [true, false])
+  func finalError(isCopyFirst: Bool, lastSucceeds: Bool) throws {
     var tail = try Tail(attempts: 5)
     let copy = try tail.copy()
-    tail.driver.fail(copy, index: tail.index, retryable: false, code: .assertion)
-    #expect(tail.driver.status(tail.id, tail.index) == .error)
-    #expect(tail.driver.withdrawn == [tail.straggler.id: [tail.index]])
+    let first = isCopyFirst ? copy : tail.straggler
+    let last = isCopyFirst ? tail.straggler : copy
+    tail.driver.fail(first, index: tail.index, retryable: false, code: .assertion)
+    #expect(tail.driver.status(tail.id, tail.index) == nil && tail.driver.withdrawn.isEmpty)
+    if lastSucceeds {
+      tail.driver.take(.attempts(last.id, [tail.value()]))
+    } else {
+      tail.driver.fail(last, index: tail.index, retryable: false, code: .assertion)
+    }
+    #expect(tail.driver.status(tail.id, tail.index) == (lastSucceeds ? .ok : .error))
+    #expect(tail.driver.ends[tail.id]?[tail.index]?.map(\.node) == [last.node])
   }
 
   @Test("when either copy's node is gone, the other copy continues", arguments: [true, false])

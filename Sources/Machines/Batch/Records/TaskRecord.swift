@@ -54,14 +54,14 @@ extension JournalRecord.TaskRecord {
     let lane = reader.uint32()
     let attempts = reader.uint16()
     let flags = reader.uint8()
-    // Flag bits: 1 repeatable, 2 invalid, 4 follows its type, 8 has coordinator fields, 16 no hedging, 32 has `once`,
-    // 64 has `scope`.
+    // Flag bits: 1 repeatable, 2 invalid, 4 follows its type, 8 has coordinator fields, 32 has `once`, 64 has
+    // `scope`, 128 may be hedged. Format 1 uses 16 for "no hedging", which it does not set for every write.
     let once = flags & 32 != 0 ? OnceKey(hash: reader.uint64()) : nil
     let scope = flags & 64 != 0 ? OnceScope(hash: reader.uint64()) : nil
     let id = reader.bytes(Int(reader.uint32()))
     self.init(
       index: index, lane: lane, attempts: attempts, isRepeatable: flags & 1 != 0, followsType: flags & 4 != 0,
-      isRefused: flags & 2 != 0, hasCoordinatorFields: flags & 8 != 0, forbidsHedging: flags & 16 != 0, once: once,
+      isRefused: flags & 2 != 0, hasCoordinatorFields: flags & 8 != 0, forbidsHedging: flags & 128 == 0, once: once,
       scope: scope, id: id, bytes: reader.remaining)
   }
 
@@ -72,7 +72,7 @@ extension JournalRecord.TaskRecord {
       fields.add(lane as UInt32)
       fields.add(attempts as UInt16)
       let lowFlags = (isRepeatable ? 1 : 0) | (isRefused ? 2 : 0) | (followsType ? 4 : 0) as UInt8
-      let highFlags = (hasCoordinatorFields ? 8 : 0) | (forbidsHedging ? 16 : 0) | (once == nil ? 0 : 32) as UInt8
+      let highFlags = (hasCoordinatorFields ? 8 : 0) | (forbidsHedging ? 0 : 128) | (once == nil ? 0 : 32) as UInt8
       fields.add(lowFlags | highFlags | (scope == nil ? 0 : 64))
       if let once { fields.add(once.hash as UInt64) }
       if let scope { fields.add(scope.hash as UInt64) }

@@ -22,6 +22,8 @@ package struct FlowOutline {
   package private(set) var hasTimedStep = false
   /// Whether all requests have idempotent methods.
   private var isIdempotent = true
+  /// Whether all requests have read-only methods.
+  private var isSafe = true
   /// Whether every step has exactly one verb, and the steps could be read within the depth limit.
   private var isWellFormed = true
 
@@ -35,8 +37,8 @@ package struct FlowOutline {
   package var isRepeatable: Bool { isWellFormed && isIdempotent }
 
   /// Whether hedging (starting a second attempt while the first is slow) is forbidden. A second attempt could send a
-  /// POST or PATCH twice, and a flow that waits in `wait_until` only appears to be slow.
-  package var forbidsHedging: Bool { !isIdempotent || hasTimedStep }
+  /// write twice, and a flow that waits in `wait_until` only appears to be slow.
+  package var forbidsHedging: Bool { !isSafe || hasTimedStep }
 
   /// The JSON pointers of the last request in a valid list of steps. An `if` has one for each branch.
   package static func lastRequests(in steps: JSONValue?, at pointer: String = "/steps") -> [String] {
@@ -72,6 +74,7 @@ package struct FlowOutline {
     if let verb = RequestStep.Verb(rawValue: verb) {
       requests.append(step)
       isIdempotent = isIdempotent && verb.isIdempotent
+      isSafe = isSafe && verb.isSafe
       return
     }
     switch verb {

@@ -73,9 +73,9 @@ extension AttemptError {
   /// - Parameter task: the task's state before this attempt was counted.
   func resultJSON(for task: TaskSlot) -> ArraySlice<UInt8> {
     // `may_have_executed` is normally added only for tasks that are not repeatable (safe to run twice). The exception
-    // is a POST with an idempotency key, which is recognized by `forbidsHedging` (it must not run on two nodes at
-    // once). Such a POST is repeatable, but a client may resubmit a corrected version only if no attempt had side
-    // effects. So the field is also added when that is certain.
+    // is a repeatable write, such as a POST with an idempotency key, which is recognized by `forbidsHedging` (it must
+    // not run on two nodes at once). A client may resubmit a corrected version only if no attempt had side effects. So
+    // the field is also added when that is certain.
     let isUnexecutedWrite = task.forbidsHedging && !task.mayHaveActed && !mayHaveActed
     var members = task.isRepeatable && !isUnexecutedWrite ? "" : ",\"may_have_executed\":\(mayHaveActed)"
     // If attempts are left, say why they were not used: either the error is not retryable, or the task is not

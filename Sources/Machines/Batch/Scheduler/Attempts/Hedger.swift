@@ -5,8 +5,8 @@ import Messages
 /// repeatable task (one that is safe to run twice) is also started on a second node once it has been outstanding for
 /// three times the batch's 99th percentile latency.
 ///
-/// The two copies count as one attempt. The first value or non-retryable error becomes the result, and the other copy
-/// is canceled. If a copy ends in any other way, the other copy continues. Both copies count against the task's rate
+/// The two copies count as one attempt. The first value becomes the result, and the other copy is canceled. If a copy
+/// ends in any other way, the other copy continues and decides the attempt. Both copies count against the task's rate
 /// and concurrency limits.
 ///
 /// A scan looks through a batch's running tasks for slow ones (stragglers), and sends their copies. A node's credit is

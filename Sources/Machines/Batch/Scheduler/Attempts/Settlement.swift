@@ -297,13 +297,14 @@ struct Settlement: Sendable {
     let batch = ledger.shards[shard].batch
     ledger.batches[batch].dropCopy(of: result.index, in: shard)
     switch result.outcome {
-    case .error(let error) where !error.hasBegun || error.isRetryable || error.isDecline:
+    case .error(let error):
+      // The other copy may be the cause, as when it has deleted what this one cannot find.
       if !error.hasBegun { blameNode(for: error, result.index, of: shard, &ledger) }
       if error.code == .timeout { ledger.batches[batch].forbidHedging(result.index) }
       applyRetryAfter(error.retryAfter, of: result.index, in: shard, &ledger)
       if !result.wasHandedBack { ledger.reportFailure(result.index, of: shard, result, error.json) }
       return false
-    case .ok, .error:
+    case .ok:
       // This copy decides the attempt, so cancel the other copy.
       ledger.abandon(result.index, in: ledger.shard(of: ledger.batches[batch].tasks[result.index]))
       return true
