@@ -7,6 +7,7 @@
 #pragma once
 #include <fcntl.h>
 #include <linux/sockios.h>
+#include <linux/stat.h>
 #include <malloc.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -91,6 +92,14 @@ extern int syncfs(int descriptor);
 // system does not support this mode, such as NFS.
 static inline int shim_rename_exclusive(int from, const char *old_name, int to, const char *new_name) {
   return (int)syscall(SYS_renameat2, from, old_name, to, new_name, 1 /* RENAME_NOREPLACE */);
+}
+
+// Reads the birth time of an open file. Returns 0 if the kernel or the file system does not report it.
+static inline int shim_birth_time(int descriptor, struct statx_timestamp *time) {
+  struct statx status;
+  if (syscall(SYS_statx, descriptor, "", 0x1000 /* AT_EMPTY_PATH */, STATX_BTIME, &status) != 0) return 0;
+  *time = status.stx_btime;
+  return (status.stx_mask & STATX_BTIME) != 0;
 }
 
 // Starts writeback of a range of a file, without waiting for it to finish.

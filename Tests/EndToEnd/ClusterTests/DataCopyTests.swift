@@ -74,6 +74,8 @@ import Testing
       let status = "/proc/\(first.program.pid)/status"
       try #require(try await Program.wait { try String(contentsOfFile: status, encoding: .utf8).contains("(stopped)") })
       try FileManager.default.copyItem(at: directory.appending(path: "first"), to: directory.appending(path: name))
+      // A snapshot of a block device keeps birth times, so only the nodes can recognize it.
+      try FileManager.default.removeItem(at: directory.appending(path: "\(name)/stamp"))
     }
 
     @discardableResult

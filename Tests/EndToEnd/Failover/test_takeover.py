@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import pathlib
+import shutil
 import signal
 
 import pytest
@@ -213,6 +214,18 @@ def test_an_imported_directory_continues_in_the_database(group):
     assert new.call("/pools/item").json["free"] == 3
     assert_ran_once(shop, "order", 20, new.final_results(orders))
     assert {request.headers["x-key"] for request in shop.requests} == {SECRET}
+    old.start()
+    wait_until(lambda: old.call(f"/batches/{orders}").json.get("in_doubt") == "restored", "the source is in doubt")
+
+
+def test_an_imported_copy_is_in_doubt(group):
+    old = group.member("coordinator", "files", ["--data", "files"])
+    orders = old.submit(posts(Shop(), "order", 2))
+    old.stop()
+    shutil.copytree("files", "copy")
+    assert ignareo("import", "copy", "--journal", group.journal, env={"PGPASSWORD": PASSWORD}).returncode == 0
+    new = group.coordinator("a")
+    wait_until(lambda: new.call(f"/batches/{orders}").json.get("in_doubt") == "restored", "the batch is in doubt")
 
 
 def test_posts_that_were_journaled_as_sent_but_never_left_run_once(group, server, name):

@@ -86,7 +86,7 @@ def test_a_batch_from_an_older_copy_of_the_data_is_not_resumed(cluster):
     shop, members = Shop(allowed=1), cluster()
     command = shop.job(range(12), "--limit", 1, "--coordinator", members.url)
     interrupt(command, shop, members)
-    shutil.copytree("data", "copy")
+    shutil.copytree("data", "copy", ignore=shutil.ignore_patterns("stamp"))  # As unnoticed as a disk snapshot.
     shop.allowed = 6
     interrupt(command, shop, members)
     restart(members, "copy")

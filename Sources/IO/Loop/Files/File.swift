@@ -108,6 +108,12 @@ package final class File: Sendable {
 
   package func status() throws(FileError) -> FileStatus { try FileStatus(of: self) }
 
+  /// When the file was created (btime), since the Unix epoch; nil if the file system does not record that.
+  package var birthTime: (seconds: Int64, nanoseconds: UInt32)? {
+    var time = statx_timestamp()
+    return shim_birth_time(descriptor, &time) == 0 ? nil : (time.tv_sec, time.tv_nsec)
+  }
+
   /// Copies the owner, group and permissions from `status`. Best effort: errors such as `EPERM` are ignored.
   package func copyOwnerAndPermissions(from status: FileStatus) {
     fchown(descriptor, status.owner, status.group)

@@ -29,8 +29,8 @@ package struct JournalTerm: Sendable, Equatable {
   /// Epochs below this value are ignored when a node reports them, because their terms have been dropped from
   /// `previousTerms` or overruled by an operator.
   package private(set) var horizon = 0
-  /// Whether the data was restored from a backup, and its unfinished batches still have to be paused because their
-  /// tasks may have run since the backup.
+  /// Whether the data is a copy or a restored backup, and its unfinished batches still have to be paused because their
+  /// tasks may have run since it was made.
   package var isRestored = false
   /// The data was copied into a database and has not been active there yet. Its original may still run elsewhere.
   package var isImported = false

@@ -4,7 +4,7 @@ import JSON
 /// unsent. Sending those tasks could therefore run them twice.
 package struct BatchDoubt: Sendable, Equatable {
   package enum Cause: String, Sendable {
-    /// The journal was restored from a backup.
+    /// The journal is a copy or a restored backup.
     case restored
     /// A node has seen a newer copy of the journal, from a coordinator with the same identity.
     case stale

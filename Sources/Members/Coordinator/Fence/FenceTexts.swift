@@ -83,18 +83,22 @@ extension Problem {
 
 /// The operator's options for a batch that is in doubt.
 extension BatchDoubt {
-  static func choices(for id: String = "ID") -> String {
-    "`ignareo resume \(id)` ends its unfinished non-repeatable tasks as unknown and runs the others; with --resend it "
-      + "sends them all, perhaps a second time; and `ignareo cancel \(id)` sends none"
+  /// - Parameter resume: the command that resumes the batch or its queue.
+  private static func choices(resume: String, cancel: String?, _ cause: Cause) -> String {
+    let moved = ". If the data was only moved while its coordinator was stopped, `\(resume) --resend` repeats nothing"
+    return "`\(resume)` ends its unfinished non-repeatable tasks as unknown and runs the others; with --resend it "
+      + "sends them all, perhaps a second time" + (cancel.map { "; and `\($0)` sends none" } ?? "")
+      + (cause == .restored ? moved : "")
   }
 
-  private static func choices(forQueue name: String) -> String {
-    "`ignareo queue \(name) resume` ends its unfinished non-repeatable tasks as unknown and runs the others; with "
-      + "--resend it sends them all, perhaps a second time"
+  static func choices(for id: String = "ID", _ cause: Cause) -> String {
+    choices(resume: "ignareo resume \(id)", cancel: "ignareo cancel \(id)", cause)
   }
 
   func stopReason(of batch: BatchManifest) -> String {
-    let choices = batch.kind.membership.map { Self.choices(forQueue: $0.name) } ?? Self.choices(for: batch.id.text)
+    let choices =
+      batch.kind.membership.map { Self.choices(resume: "ignareo queue \($0.name) resume", cancel: nil, cause) }
+      ?? Self.choices(for: batch.id.text, cause)
     return "\(cause.text), so its unfinished tasks may have run already; \(choices)"
   }
 }
@@ -102,7 +106,7 @@ extension BatchDoubt {
 extension BatchDoubt.Cause {
   var text: String {
     switch self {
-    case .restored: "the data was restored from a backup, or has lost commits in a database failover"
+    case .restored: "the data is a copy or was restored from a backup, or has lost commits in a database failover"
     case .stale: "the data is older than what a node has seen from this coordinator"
     case .twin: "another coordinator was active with a copy of the same data"
     }

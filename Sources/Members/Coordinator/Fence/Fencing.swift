@@ -235,7 +235,8 @@ final class Fencing: @unchecked Sendable {
     guard !batches.isEmpty else { return feed(.doubtRecorded) }
     // A schedule in doubt is logged as a problem.
     if case let count = batches.count(where: { !$0.manifest.kind.isDefinition }), count > 0 {
-      log.warning("batches_in_doubt", ["batches": "\(count)", "cause": cause.text, "way_out": BatchDoubt.choices()])
+      let choices = BatchDoubt.choices(cause)
+      log.warning("batches_in_doubt", ["batches": "\(count)", "cause": cause.text, "way_out": choices])
     }
     var pendingBatches = batches.count
     for batch in batches {

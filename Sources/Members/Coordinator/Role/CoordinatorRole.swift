@@ -50,7 +50,7 @@ package enum CoordinatorRole {
       lifecycle.log.warning("batches_in_memory", ["why": "--journal memory: all batches are lost on restart"])
       return try MemoryEngine(on: lifecycle.loop)
     }
-    return try DurableEngine(directory: opening.directory, on: lifecycle.loop, log: lifecycle.log)
+    return try DurableEngine(directory: opening.directory, stamp: opening.stamp, on: lifecycle.loop, log: lifecycle.log)
   }
 
   private static func start(

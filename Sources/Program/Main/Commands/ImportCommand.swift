@@ -11,8 +11,8 @@ extension Command {
     details: """
       DIR is the --data of a stopped coordinator, or what `ignareo restore` made. The journal in the database must be \
       new or empty. An interrupted import leaves nothing that a coordinator would serve: repeat it.
-      Afterwards, start the coordinators with the same --journal, --journal-name and --journal-key-file, and start \
-      none on DIR again: both would run its unfinished tasks.
+      Afterwards, start the coordinators with the same --journal, --journal-name and --journal-key-file. DIR then \
+      counts as a restored backup, so a coordinator that starts on it pauses its unfinished batches.
       """,
     flags: [
       Flag(

@@ -12,6 +12,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
   private(set) var failure: JournalFailure?
   var onFailureChanged: () -> Void = {}
 
+  /// Nil for a journal that is meant to be copied, such as a job's state.
+  private let stamp: JournalStamp?
   private let loop: EventLoop
   private let log: Log
   private let quick: BackgroundThread
@@ -25,8 +27,9 @@ final class FileStore: JournalStore, @unchecked Sendable {
   /// The batches and pools whose deletion failed. The set is bounded, because each entry still has files on disk.
   private var undeleted: Set<UUIDv7> = []
 
-  init(_ directory: JournalDirectory, on loop: EventLoop, log: Log) throws(LoopError) {
+  init(_ directory: JournalDirectory, stamp: JournalStamp? = nil, on loop: EventLoop, log: Log) throws(LoopError) {
     self.directory = directory
+    self.stamp = stamp
     self.loop = loop
     self.log = log
     quick = try BackgroundThread("journal-quick")
@@ -94,7 +97,12 @@ final class FileStore: JournalStore, @unchecked Sendable {
 
   func hasFailedToDrop(_ owner: UUIDv7) -> Bool { undeleted.contains(owner) }
 
-  func save(uptime: Int64) { monitor.run { [directory] in directory.save(uptime: uptime) } }
+  func save(uptime: Int64) {
+    monitor.run { [directory, stamp] in
+      directory.save(uptime: uptime)
+      stamp?.renew()
+    }
+  }
 
   func close(_ then: @escaping () -> Void) {
     monitorTimer?.cancel()
@@ -109,7 +117,9 @@ final class FileStore: JournalStore, @unchecked Sendable {
 }
 
 extension DurableEngine {
-  convenience init(directory: JournalDirectory, on loop: EventLoop, log: Log) throws(LoopError) {
-    try self.init(try FileStore(directory, on: loop, log: log), on: loop, log: log)
+  convenience init(directory: JournalDirectory, stamp: JournalStamp? = nil, on loop: EventLoop, log: Log)
+    throws(LoopError)
+  {
+    try self.init(try FileStore(directory, stamp: stamp, on: loop, log: log), on: loop, log: log)
   }
 }

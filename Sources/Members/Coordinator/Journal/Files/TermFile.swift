@@ -11,6 +11,8 @@ struct TermFile: Sendable {
   private static let maxBytes = 16 << 10
 
   let directory: String
+  /// Nil for the cache of a PostgreSQL journal, which is checked against the database.
+  var stamp: JournalStamp?
 
   private var path: String { "\(directory)/term" }
   private var marker: String { "\(directory)/restored" }
@@ -18,6 +20,12 @@ struct TermFile: Sendable {
   /// Whether `ignareo restore` has written the directory, and no coordinator has started and paused the restored
   /// batches yet. They are paused because their tasks may have run since the backup.
   var isRestored: Bool { Directory.exists(marker) }
+
+  /// Makes the next coordinator on this directory pause its batches. Blocks.
+  func markAsRestored() throws(FileError) {
+    _ = try File(marker, [.writeOnly, .create])
+    try Directory(directory).sync()
+  }
 
   /// Reads the stored term. Blocks.
   ///
@@ -36,7 +44,9 @@ struct TermFile: Sendable {
   /// on the returned term. Blocks.
   func advance(identity: String) throws(JournalOpening.Refusal) -> JournalTerm {
     var term = JournalTerm(identity: identity, after: try load(), now: WallClock.now, token: .random(in: 0 ... .max))
-    if isRestored { term.isRestored = true }
+    let isCopy: Bool
+    do { isCopy = try stamp?.isCopy == true } catch { throw .init(text: error.text) }
+    if isRestored || isCopy { term.isRestored = true }
     term.isUnsaved = store(term) != nil
     return term
   }
@@ -61,12 +71,14 @@ struct TermFile: Sendable {
     do throws(FileError) { try AtomicFile.write(Array("\(term.text)\n".utf8), to: path).requireDurable() } catch {
       return error.text
     }
+    stamp?.reset()
     return nil
   }
 }
 
 extension JournalOpening {
-  var termFile: TermFile { TermFile(directory: directory.path) }
+  var stamp: JournalStamp { JournalStamp(directory: directory.path) }
+  var termFile: TermFile { TermFile(directory: directory.path, stamp: stamp) }
 
   /// Begins the next term of this journal. Blocks.
   func beginTerm(as name: String) throws(Refusal) -> JournalTerm { try termFile.advance(identity: identity(as: name)) }

@@ -36,6 +36,9 @@ package enum JournalImport {
       try opening.raiseFormat()
       let source = try ImportSource(opening, key: options.key, on: loop)
       let bytes = try await copy(source, into: database, as: options, on: loop)
+      do { try opening.termFile.markAsRestored() } catch {
+        throw StartError("the import is complete, but \(error.text); start no coordinator on \(directory) again")
+      }
       return (source.batchCount, source.poolCount, bytes)
     } catch {
       throw StartError(journal: error)

@@ -1,0 +1,103 @@
+"""A coordinator tells its data directory from a copy of it, without the help of a node."""
+
+import json
+import pathlib
+import signal
+import subprocess
+
+import pytest
+from harness import PROGRAM, TIMEOUT_S, Site, until
+from test_dead_letters import command
+from test_full_store import post, status
+
+
+def submit_orders(main, site):
+    tasks = [{"task": "http", "args": {"url": f"{site.url}/{number}", "method": "POST"}} for number in range(5)]
+    return post(main, "/batches", {"tasks": tasks})[1]["id"]
+
+
+def finish_on_a_new_node(main, batch):
+    node, _ = main.member("node", "--join", main.gossip)
+    until(lambda: status(main, f"/batches/{batch}")["state"] == "done")
+    node.kill()
+    return status(main, f"/batches/{batch}")
+
+
+def restart(main, meanwhile):
+    main.coordinator.kill()
+    main.coordinator.wait()
+    subprocess.run(meanwhile, shell=True, check=True)
+    main.restart_coordinator()
+
+
+def wait_for_doubt(main, batch):
+    until(lambda: status(main, f"/batches/{batch}").get("in_doubt") == "restored")
+
+
+@pytest.mark.parametrize("put_back", ["rm -r data; cp -a copy data", "rm -r data; mv copy data", "cp -a copy/. data"])
+def test_a_copy_that_is_put_back_repeats_no_order(cluster, put_back):
+    main, site = cluster(nodes=0), Site()
+    batch = submit_orders(main, site)
+    restart(main, "cp -a data copy")
+    assert finish_on_a_new_node(main, batch)["ok"] == 5
+    restart(main, f"rm data/batches/*/ended; {put_back}")
+    wait_for_doubt(main, batch)
+    main.restart_coordinator()
+    wait_for_doubt(main, batch)
+    command(main, "resume", batch)
+    assert (finish_on_a_new_node(main, batch)["unknown"], len(site.requests)) == (5, 5)
+
+
+def test_the_stamp_is_renewed_during_a_run_and_at_its_end(cluster):
+    stamp = pathlib.Path("data/stamp")
+    cluster(nodes=0, coordinator_flags=("--keep", "1s"))
+    first = stamp.read_text()
+    until(lambda: stamp.read_text() != first)
+
+    main, stamp = cluster(nodes=0, coordinator_flags=("--journal", "files", "--data", "b")), pathlib.Path("b/stamp")
+    first = stamp.read_text()
+    main.coordinator.terminate()
+    main.coordinator.wait(TIMEOUT_S)
+    assert stamp.read_text() not in (first, "")
+
+
+def test_data_that_was_moved_to_another_disk_continues_as_its_message_says(cluster):
+    main, site = cluster(nodes=0), Site()
+    batch = submit_orders(main, site)
+    restart(main, "mv data old; mkdir data; tar -C old -c . | tar -C data -x")
+    wait_for_doubt(main, batch)
+    assert f"`ignareo resume {batch} --resend` repeats nothing" in status(main, f"/batches/{batch}")["stop_reason"]
+    command(main, "resume", batch, "--resend")
+    assert (finish_on_a_new_node(main, batch)["ok"], len(site.requests)) == (5, 5)
+
+
+@pytest.mark.parametrize("move", ["mv data old; mv old data", "rm data/stamp; mv data old; cp -a old data"])
+def test_data_that_was_renamed_or_has_no_stamp_is_not_in_doubt(cluster, move):
+    main, site = cluster(nodes=0), Site()
+    batch = submit_orders(main, site)
+    restart(main, f"chown -R $(id -u) data; {move}")
+    assert finish_on_a_new_node(main, batch)["ok"] == 5
+
+
+def test_twenty_restarts_leave_nothing_in_doubt(cluster, processes):
+    main, site, host = cluster(nodes=0), Site(), processes.machine()
+    main.coordinator.kill()
+    host.shell("mkdir disk; mount -t tmpfs -o size=1g,nr_inodes=40 tmpfs disk")
+    addresses = "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"
+
+    def start():
+        words = [*host.enter, PROGRAM, "coordinator", "--data", "disk/data", "--drain-timeout", "0.01", *addresses]
+        process, line = processes.start(words, stderr=subprocess.DEVNULL)
+        main.url, main.gossip = f"http://{json.loads(line)['http']}", json.loads(line)["gossip"]
+        return process
+
+    coordinator, stamps = start(), set()
+    batch = submit_orders(main, site)
+    for number in range(20):
+        coordinator.send_signal(signal.SIGKILL if number % 2 else signal.SIGTERM)
+        coordinator.wait(TIMEOUT_S)
+        host.shell("for n in $(seq 40); do touch disk/ballast$n || break; done" if number == 9 else "rm -f disk/ball*")
+        coordinator = start()
+        stamps.add(host.shell("cat disk/data/stamp"))
+        assert "in_doubt" not in status(main, f"/batches/{batch}")
+    assert (len(stamps), finish_on_a_new_node(main, batch)["ok"], len(site.requests)) == (19, 5, 5)
