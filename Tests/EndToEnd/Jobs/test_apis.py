@@ -140,7 +140,7 @@ def test_a_planted_secret_is_nowhere(cluster, directory):
     basic = base64.b64encode(f"ann:{SECRET}".encode()).decode()
     for spelling in (SECRET, urllib.parse.quote(SECRET, safe=""), basic, "4f9a1c77e2"):
         assert [text for text in texts if spelling in text] == []
-    retry = ignareo("retry", batch, "--secret", "KEY", "--coordinator", members.url, env={"KEY": "another"})
+    retry = ignareo("retry", batch, "--yes", "--secret", "KEY", "--coordinator", members.url, env={"KEY": "another"})
     assert (retry.returncode, site.requests[-1].headers["x-custom"]) == (1, "another")
 
 

@@ -89,7 +89,7 @@ def test_failed_orders_outlive_their_segment_and_are_retried_once(cluster, journ
     assert re.search(r"45 +http_status .*503", command(main, "queue", "q", "errors").stdout)
 
     # What fails again during the retry waits for the next one.
-    retry = command(main, "queue", "q", "retry")
+    retry = command(main, "queue", "q", "retry", "--yes")
     assert (retry.stdout, "45 of 45 tasks may have taken effect" in retry.stderr) == ("retried 45 dead letters\n", True)
     queue.read(45)
     assert (len(shop.requests), dead_letters(queue)) == (90, 45)
@@ -123,9 +123,9 @@ def test_filters_choose_and_unknown_needs_its_status(cluster):
         assert main.call(f"/queues/q/errors?{query}", method="DELETE")[0] == 400
     assert command(main, "queue", "q", "discard", "--host", "other.example").stdout == "discarded 0 dead letters\n"
     assert command(main, "queue", "q", "discard", "--code", "connect").stdout == "discarded 1 dead letter\n"
-    assert command(main, "queue", "q", "retry").stdout == "retried 2 dead letters\n"
+    assert command(main, "queue", "q", "retry", "--yes").stdout == "retried 2 dead letters\n"
     assert "--status unknown" in command(main, "queue", "q", "retry").stderr
-    assert command(main, "queue", "q", "retry", "--status", "unknown").stdout == "retried 1 dead letter\n"
+    assert command(main, "queue", "q", "retry", "--yes", "--status", "unknown").stdout == "retried 1 dead letter\n"
     main.restart_coordinator()
     assert (dead_letters(queue), status(main, queue.path)["queued"]) == (0, 3)
 
@@ -181,7 +181,7 @@ def test_a_batch_and_its_queue_never_retry_the_same_task(cluster):
     queue = Queue(main)
     segment = run(queue, *shop.orders(range(3)))
     shop.is_down = False
-    command(main, "queue", "q", "retry")
+    command(main, "queue", "q", "retry", "--yes")
     queue.read(3)
     main.restart_coordinator()
     assert "queue has retried or discarded 3" in command(main, "retry", segment, code=1).stderr
@@ -189,13 +189,13 @@ def test_a_batch_and_its_queue_never_retry_the_same_task(cluster):
     shop.is_down = True
     run(queue, *shop.orders([3, 4]))
     shop.is_down = False
-    batch = json.loads(command(main, "retry", segment, "--json").stdout)
+    batch = json.loads(command(main, "retry", segment, "--yes", "--json").stdout)
     assert (batch["total"], dead_letters(queue)) == (2, 0)
     assert main.call(f"/batches/{batch['id']}?purge=true", method="DELETE")[0] == 204
     main.restart_coordinator()
     assert command(main, "queue", "q", "retry").stdout == "retried 0 dead letters\n"
     assert shop.accepted == dict.fromkeys(range(5), 1)
-    command(main, "retry", segment, "--again")
+    command(main, "retry", segment, "--yes", "--again")
     assert shop.accepted == dict.fromkeys(range(5), 2)
 
 
@@ -211,7 +211,7 @@ def test_a_batch_settles_its_tasks_even_if_it_displaces_their_segment(cluster):
     ballast = {**LATE, "args": "x" * (KEEP - sum(stored(main).values()) - 54_000)}
     assert post(main, "/batches", {"tasks": [ballast]})[0] == 202
     shop.is_down = False
-    command(main, "retry", segment)
+    command(main, "retry", segment, "--yes")
     assert (main.call(f"/batches/{segment}")[0], dead_letters(queue)) == (404, 0)
     assert (post(main, "/queues/q/retry", None)[1], shop.accepted) == ({"retried": 0}, dict.fromkeys(range(10), 1))
 
@@ -236,11 +236,11 @@ def test_a_full_queue_says_how_many_are_left(cluster):
     queue.add(*shop.orders(range(20), padding=4_000), LARGE)
     queue.read(21)
     shop.is_down = False
-    partial = command(main, "queue", "q", "retry", "--json", code=1)
+    partial = command(main, "queue", "q", "retry", "--yes", "--json", code=1)
     counts = json.loads(partial.stdout)
     assert 0 < counts["retried"] == 20 - counts["left"] == 20 - dead_letters(queue)
     assert f"{counts['left']} dead letters left" in partial.stderr
-    assert f"left: {counts['left']}." in command(main, "queue", "q", "retry", code=1).stderr
+    assert f"left: {counts['left']}." in command(main, "queue", "q", "retry", "--yes", code=1).stderr
 
     def is_done():
         catch_up(queue)
@@ -269,7 +269,7 @@ def test_dead_letters_refuse_their_producers_until_a_retry_has_emptied_the_queue
 
     shop.is_down = False
     with concurrent.futures.ThreadPoolExecutor(1) as operator:
-        retry = operator.submit(command, main, "queue", "flooded", "retry", "--json")
+        retry = operator.submit(command, main, "queue", "flooded", "retry", "--yes", "--json")
         until(lambda: (flooded.page(), flooded.acknowledge(), retry.done())[-1])
     assert json.loads(retry.result().stdout) == {"retried": count}
     catch_up(flooded)
@@ -383,7 +383,7 @@ def test_a_backup_has_them_and_its_retry_warns(cluster):
     queue.change(paused=False)
     catch_up(queue)
     shop.is_down = False
-    assert "3 dead letters may have been retried already" in command(main, "queue", "q", "retry").stderr
+    assert "3 dead letters may have been retried already" in command(main, "queue", "q", "retry", "--yes").stderr
     until(lambda: shop.accepted == dict.fromkeys(range(3), 1))
 
 

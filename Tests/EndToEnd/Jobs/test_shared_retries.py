@@ -122,7 +122,7 @@ def test_one_task_can_be_retried_by_its_index(cluster):
     assert sorted(shop.created) == list("abcdef")
 
 
-@pytest.mark.parametrize(("reply", "sent"), [(b"\n", 1), (b"y\n", 2), (None, 2)])
+@pytest.mark.parametrize(("reply", "sent"), [(b"\n", 1), (b"y\n", 2), (None, 1)])
 def test_a_terminal_asks_before_repeating_a_possible_effect(reply, sent, cluster):
     shop, members = Shop(lambda request: 422 if request.body == b"a" else 500), cluster()
     ignareo(*shop.job("abc", "--coordinator", members.url))

@@ -120,12 +120,12 @@ import Testing
         #expect(try await coordinator.done(again)["ok"]?.int == 3)
         let ids = try await coordinator.get("\(again)/results").lines.compactMap { $0["id"]?.string }
         #expect(ids.sorted() == ["t1", "t3", "t5"])
-        let late = try await coordinator.send("POST", "\(path)/retry?code=timeout&name=late")
+        let late = try await coordinator.send("POST", "\(path)/retry?code=timeout&name=late&new=false")
         #expect(try late.json["total"]?.int == 2 && late.json["name"]?.string == "late", "\(late.text)")
-        let shop = try await coordinator.send("POST", "\(path)/retry?host=Shop.example")
+        let shop = try await coordinator.send("POST", "\(path)/retry?host=Shop.example&new=false")
         #expect(try shop.json["total"]?.int == 1, "\(shop.text)")
         #expect(try shop.json["retry_host"]?.elements?.compactMap(\.string) == ["shop.example"])
-        let remaining = try await coordinator.send("POST", "\(path)/retry?host=shop.example&new=true")
+        let remaining = try await coordinator.send("POST", "\(path)/retry?host=shop.example")
         #expect(remaining.status == 409 && remaining.text.contains("at shop.example"), "\(remaining.text)")
         let none = try await coordinator.send("POST", "\(again)/retry")
         #expect(none.status == 409 && none.text.contains("nothing_to_retry"))
@@ -147,20 +147,20 @@ import Testing
     }
   }
 
-  @Test("a retry with new=true runs each failed task only once, even for concurrent requests")
+  @Test("a retry runs each failed task only once, even for concurrent requests")
   func onlyNew() async throws {
     try await RestartTests.run(
       { coordinator, _ in try await Self.fail(coordinator) },
       { coordinator, path in
         try coordinator.node("n2")
-        let some = try await coordinator.send("POST", "\(path)/retry?new=true&code=timeout")
+        let some = try await coordinator.send("POST", "\(path)/retry?code=timeout")
         #expect(try some.json["total"]?.int == 2 && some.json["retry_code"]?.elements?.count == 1, "\(some.text)")
-        async let one = coordinator.send("POST", "\(path)/retry?new=true")
+        async let one = coordinator.send("POST", "\(path)/retry")
         async let other = coordinator.send("POST", "\(path)/retry?new=true")
         let responses = try await [one, other].sorted { $0.status < $1.status }
         #expect(responses.map(\.status) == [202, 409], "\(responses.map(\.text))")
         #expect(try responses[0].json["total"]?.int == 1)
-        #expect(try await coordinator.send("POST", "\(path)/retry").json["total"]?.int == 3)
+        #expect(try await coordinator.send("POST", "\(path)/retry?new=false").json["total"]?.int == 3)
         return path
       })
   }

@@ -17,7 +17,7 @@ extension CoordinatorRoute.Template: RouteTemplate {
     case .batch: Operation.reads() + [Operation("PATCH", takesBody: true), Operation("DELETE", ["purge"])]
     case .results: Operation.reads(["after", "follow", "order", "from", "heartbeat", "format"], lists: ["status"])
     case .summary: Operation.reads(["by"])
-    case .retry: [Self.submission("POST", .retry, RetryChoice.parameters + ["listed"], lists: filters)]
+    case .retry: [Self.submission("POST", .retry, RetryChoice.parameters + ["listed", "safe"], lists: filters)]
     case .retries: Operation.reads(["after"])
     case .retryable: Operation.reads(RetryChoice.parameters, lists: filters)
     case .task: Operation.reads() + [Operation("DELETE", ["if"])]
@@ -35,7 +35,7 @@ extension CoordinatorRoute.Template: RouteTemplate {
     case .queueAck: [Operation("POST", takesBody: true)]
     case .queueCursors: [Operation("DELETE", ["name"])]
     case .queueErrors: Operation.reads() + [Operation("DELETE", lists: filters)]
-    case .queueRetry: [Operation("POST", lists: filters)]
+    case .queueRetry: [Operation("POST", ["safe"], lists: filters)]
     case .queueRetryable: Operation.reads(lists: filters)
     case .schedule:
       Operation.reads() + [Operation("PUT", takesBody: true), Operation("PATCH", takesBody: true), Operation("DELETE")]

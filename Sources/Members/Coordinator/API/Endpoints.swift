@@ -42,7 +42,7 @@ struct Endpoints {
     let taskRenderer = TaskRenderer(dispatcher: dispatcher, keeper: keeper, leases: service.leases, loop: loop)
     let changer = BatchChanger(
       controller: service.controller, secrets: service.secrets, fencing: fencing, journal: journal, log: log)
-    let chooser = RetryChooser(retries: service.retries, queues: service.queues)
+    let chooser = RetryChooser(retries: service.retries, queues: service.queues, fencing: fencing)
 
     batches = BatchEndpoints(
       registry: registry, retention: retention, queues: service.queues, journal: journal,

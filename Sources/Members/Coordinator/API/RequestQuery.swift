@@ -14,9 +14,10 @@ struct RequestQuery {
   subscript(name: String) -> String? { query[name] }
 
   /// Parses a Boolean such as `?follow=true`. The name without a value means true.
-  func flag(_ name: String) throws(Problem) -> Bool {
+  func flag(_ name: String, fallback: Bool = false) throws(Problem) -> Bool {
     switch query[name] {
-    case nil, "false", "0": return false
+    case nil: return fallback
+    case "false", "0": return false
     case "", "true", "1": return true
     case let other?: throw .badParameter(name, other, "true or false")
     }

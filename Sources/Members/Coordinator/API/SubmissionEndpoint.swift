@@ -146,7 +146,7 @@ final class SubmissionEndpoint {
     let head = try SubmissionHead(of: .retry, exchange)
     let isListed = try RequestQuery(exchange).flag("listed")
     if isListed {
-      try RequestQuery(exchange).refuse(RetryChoice.filters + ["index", "resendable"], with: "listed")
+      try RequestQuery(exchange).refuse(RetryChoice.filters + ["index", "resendable", "safe"], with: "listed")
       try Self.checkOwner(of: batch, exchange)
     }
     exchange.collectBody(upTo: isListed ? RetryList.maxBodyBytes : CoordinatorLimits.maxChangeBytes) { [self] result in
@@ -205,6 +205,8 @@ final class SubmissionEndpoint {
     let retry = choice.retry(of: batch, isListed: list != nil)
     draft.retry = retry
     draft.change = batch.change
+    // A doubt concerns the indexes of the original batch, and would end these tasks without sending them.
+    draft.change.doubt = nil
     draft.trace = batch.manifest.trace
     // Send the results to the same pool as the original batch did, if that pool can still receive them.
     draft.options.resultsTo = batch.manifest.resultsTo.map(\.name).flatMap { name in

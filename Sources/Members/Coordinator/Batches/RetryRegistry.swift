@@ -113,6 +113,10 @@ struct RetriedFailures: Sendable {
   private let links: [RetryLink]
   /// If the batch belongs to a queue, the indexes of the tasks that the queue itself has retried or discarded.
   var byQueue: Set<Int> = []
+  /// Whether `byQueue` may lack some, because the queue's dead letters are in doubt.
+  var isIncomplete = false
+
+  var isEmpty: Bool { results.isEmpty && links.isEmpty && byQueue.isEmpty }
 
   /// Includes every failure that the filters of the retries match. Links are used only for retries without a usable
   /// filter: those that a client submitted itself, and those that named specific task indexes. The latter have a

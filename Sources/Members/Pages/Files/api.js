@@ -83,7 +83,7 @@ export async function request(address, options) {
   // Without one of the coordinator's error codes, these statuses are taken to come from a reverse proxy.
   if (!code && [502, 503, 504].includes(response.status)) throw unreachable();
   const error = new Error(value?.detail ?? value?.title ?? `${response.status} ${response.statusText}`);
-  throw Object.assign(error, { status: response.status, isTransient: transient.includes(code) });
+  throw Object.assign(error, { status: response.status, code, isTransient: transient.includes(code) });
 }
 
 /** Parses JSON text. Returns null if the text is invalid. */

@@ -63,21 +63,19 @@ export function batch(context, id) {
 
   /** Reruns the matching tasks. Asks for confirmation first if any of them may already have executed. */
   async function requestRerun(condition, amount) {
-    const send = () => rerun(condition, amount);
-    const counts = await fetchJSON(`${address}/retryable?${new URLSearchParams({ ...condition, new: true })}`);
-    return counts.may_have_executed > 0 ? confirmRerun(counts, send) : send();
+    const counts = await fetchJSON(`${address}/retryable?${new URLSearchParams({ ...condition })}`);
+    return confirmRerun(counts, safe => rerun({ ...condition, safe }, amount));
   }
 
   /** Creates a batch of the failed tasks that have not been rerun yet. `condition` filters by status, code or host. */
   async function rerun(condition, amount) {
     try {
-      const query = new URLSearchParams({ ...condition, new: true });
-      const created = await fetchJSON(`${address}/retry?${query}`, { method: "POST" });
+      const created = await fetchJSON(`${address}/retry?${new URLSearchParams(condition)}`, { method: "POST" });
       notice(t("runs_again", { tasks: tasks(created.total ?? amount) }));
       context.go(path("batches", created.id));
     } catch (error) {
       // A 409 may mean that these tasks were already rerun. If so, `retried_as` lists the batches that rerun them.
-      if (error.status !== 409) throw error;
+      if (error.status !== 409 || error.code === "unsafe_retry") throw error;
       fill(await fetchJSON(address));
       if (!current.retried_as) throw error;
       notice(t("already_rerun"));

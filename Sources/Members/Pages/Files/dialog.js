@@ -47,12 +47,16 @@ export function form({ title, body, action, isDestructive = false, send }) {
 }
 
 /**
- * Asks for confirmation before rerunning tasks that may have executed. `counts` is from `GET /batches/{id}/retryable`.
+ * Calls `send` with the query parameter `safe`, after asking for confirmation if a task could be sent twice. `counts` is
+ * from a `retryable` route. With `safe`, the coordinator refuses such a task that has failed since.
  */
 export function confirmRerun(counts, send) {
+  // `in_doubt` counts dead letters that may have been retried already, without a record in the journal.
+  const risky = Math.max(counts.may_have_executed, counts.in_doubt);
+  if (risky === 0) return send(true);
   const title = t("rerun_sure", { tasks: tasks(counts.tasks) });
-  const body = h("p", t("rerun_help", { tasks: tasks(counts.may_have_executed) }));
-  form({ title, body, action: t("rerun_anyway"), isDestructive: true, send });
+  const body = h("p", t("rerun_help", { tasks: tasks(risky) }));
+  form({ title, body, action: t("rerun_anyway"), isDestructive: true, send: () => send(false) });
 }
 
 /** A button that ignores clicks while `act` is running. If `act` returns a string, that is shown as a notice. */

@@ -98,15 +98,13 @@ function deadLetters(context, name, done) {
     const query = new URLSearchParams(condition);
     const counts = await fetchJSON(`${path("queues", name, "retryable")}?${query}`, { scans: true });
     if (counts.tasks === 0) return t("nothing_to_retry");
-    async function send() {
+    return confirmRerun(counts, async safe => {
+      query.set("safe", safe);
       const result = await fetchJSON(`${path("queues", name, "retry")}?${query}`, { method: "POST", scans: true });
       const values = { tasks: tasks(result.retried), n: count(result.left), reason: result.reason };
       notice(t(result.left ? "retried_left" : "runs_again", values), result.left > 0);
       done();
-    }
-    // `in_doubt` counts dead letters that may have been retried already, without a record in the journal.
-    const risky = Math.max(counts.may_have_executed, counts.in_doubt);
-    return risky > 0 ? confirmRerun({ ...counts, may_have_executed: risky }, send) : send();
+    });
   }
   return { node, buttons: [failed, unknown], update };
 }

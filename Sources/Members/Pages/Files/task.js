@@ -28,14 +28,14 @@ export function task(context, id, index) {
   const rerunButton = button(t("run_again"), async () => {
     const copy = () => rerun(path("batches"), { name: t("task_n", { n: index }), tasks: [current.task] });
     // A task can run again in two ways: as a copy, submitted as an unrelated batch, or as a retry of its own batch. A
-    // retry covers only tasks that did not succeed, and `new: true` skips those that were already retried.
+    // retry covers only tasks that did not succeed, and were not retried yet.
     if (current.state === "ok") return copy();
-    const [batch, query] = [path("batches", id), new URLSearchParams({ index, status: current.state, new: true })];
+    const [batch, query] = [path("batches", id), new URLSearchParams({ index, status: current.state })];
     const counts = await fetchJSON(`${batch}/retryable?${query}`);
     if (counts.tasks === 0) return t("already_rerun");
     // Prefer a retry to a copy: the coordinator records a retry, so no other client reruns the task.
-    const send = mayChange(await fetchJSON(batch)) ? () => rerun(`${batch}/retry?${query}`) : copy;
-    return counts.may_have_executed > 0 ? confirmRerun(counts, send) : send();
+    const send = mayChange(await fetchJSON(batch)) ? safe => rerun(`${batch}/retry?${query}&safe=${safe}`) : copy;
+    return confirmRerun(counts, send);
   });
   async function rerun(route, body) {
     const made = await fetchJSON(route, { method: "POST", body });

@@ -13,7 +13,7 @@ extension Failure {
     ("GET /queues", "`ignareo queues`"), ("PUT /queues/{name}", "`ignareo queue NAME create`"),
     ("PATCH /queues/{name}", "`ignareo queue NAME change`"),
     ("POST /batches", "`ignareo submit`"), ("?status= and ?code=", "--status and --code"),
-    ("?status=unknown", "--status unknown"),
+    ("?status=unknown", "--status unknown"), ("?new=false", "--again"),
   ]
 
   init(_ error: ClientError, in group: CoordinatorGroup, isEmbedded: Bool) {

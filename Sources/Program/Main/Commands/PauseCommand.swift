@@ -34,7 +34,7 @@ extension Command {
 
 enum PauseCommand {
   static let resendFlag = Flag(
-    "resend", .boolean, "for a batch from a backup: send its unfinished non-repeatable tasks, which may have run",
+    "resend", .boolean, "for a batch in doubt: send its unfinished non-repeatable tasks, which may have run",
     env: .ignored)
 
   /// Builds the body of a `PATCH` request that pauses or resumes a batch or queue.
@@ -49,6 +49,6 @@ enum PauseCommand {
   /// Returns the notice to print when a batch or queue that was in doubt is resumed without `--resend`.
   static func abandonedNote(of kind: String, retrying batch: String) -> String {
     "The \(kind) was in doubt, so its unfinished non-repeatable tasks are not sent, and end as unknown. "
-      + "`ignareo retry \(batch) --status unknown` sends them, perhaps a second time."
+      + "`ignareo retry \(batch) --status unknown --yes` sends them, perhaps a second time."
   }
 }

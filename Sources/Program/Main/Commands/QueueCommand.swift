@@ -34,8 +34,9 @@ enum QueueCommand {
       forget: stops keeping results for a cursor, given by its name or its file.
       errors: shows its dead letters by cause: the tasks that ended `error` or `unknown`, and were neither retried \
       nor discarded. They outlive their results.
-      retry: adds them to the queue again, each once, and does not wait for their results. It says how many may have \
-      taken effect, and in a terminal asks first. It exits with 1 if some are left, because the queue is full.
+      retry: adds them to the queue again, each once, and does not wait for their results. If one may have taken \
+      effect, it asks first; without a terminal, it then needs --yes, or exits with 2. It exits with 1 if some are \
+      left, because the queue is full.
       discard: deletes them. Both take `unknown` tasks only with --status unknown.
       pause, resume, change: as for a batch, and for later tasks too. The KEY @host means every host.
       change: --producer and --consumer each replace their whole list, and '' empties it. --defaults takes attempts \

@@ -15,13 +15,14 @@ extension Command {
     examples: ["ignareo retry ID", "ignareo retry ID --code timeout --host shop.example"],
     details: """
       Tasks that ended `unknown` may have taken effect: they are retried only with --status unknown.
-      The command says how many tasks may have taken effect, such as POSTs that got 500, and in a terminal asks first.
+      If a selected task may have taken effect, such as a POST that got 500, the command asks first. Without a \
+      terminal, it sends nothing unless you pass --yes.
       Each task is retried once, however often and with whatever filters you repeat the command, unless you pass \
       --again. If nothing is left, the command follows the batch that retried them. To retry tasks that failed there \
       too, run `ignareo retry` with that batch's id. For a queue's batch, what `ignareo queue NAME retry` has taken \
       counts as retried.
       `ignareo errors ID` shows what failed. Ctrl-C leaves the new batch running.
-      Exit status: 0 every task is ok now, 1 a task failed again or there was nothing to retry.
+      Exit status: 0 every task is ok now, 1 a task failed again or there was nothing to retry, 2 --yes is needed.
       """,
     flags: ClusterClient.flags + [
       Flag(
@@ -42,7 +43,7 @@ extension Command {
 }
 
 extension AnyFlag {
-  static let yes = Flag("yes", .boolean, "do not ask before retrying tasks that may have taken effect", env: .ignored)
+  static let yes = Flag("yes", .boolean, "also retry tasks that may have taken effect, without asking", env: .ignored)
 }
 
 /// The parsed arguments of `ignareo retry`, and the code that runs the command.
@@ -54,8 +55,7 @@ struct RetryPlan: Sendable {
   private var options = BatchOptions()
   /// Whether to include tasks that were already retried (`--again`).
   private let includesRetried: Bool
-  /// Whether to ask the user for confirmation before retrying tasks that may have taken effect.
-  private let asksForConfirmation: Bool
+  private let consent: RetryConsent
   private let detach: Bool
   let output: OutputChoice
   /// The `--fail-if` conditions, which determine the exit code.
@@ -66,7 +66,7 @@ struct RetryPlan: Sendable {
     options.secrets = try flags[.secret]
     includesRetried = flags.has("again")
     detach = flags.has(.detach)
-    asksForConfirmation = !flags.has(.yes) && Terminal.isInteractive
+    consent = RetryConsent(flags, errorsCommand: "errors \(id)")
     output = try OutputChoice(flags)
     conditions = try flags[.failIf]
     if detach { try flags.refuse(OutputChoice.flags + [.failIf], "cannot be combined with --detach") }
@@ -76,14 +76,10 @@ struct RetryPlan: Sendable {
   }
 
   func run(_ client: ClusterClient, _ output: OutputFile?) async throws(Failure) -> ExitCode {
-    try await confirm(client)
     let response: JSONValue
     // Set if an earlier batch has already retried these tasks.
     var earlierRetry: JSONValue?
-    do throws(Failure) {
-      let headers: HTTPHeaders = ["Idempotency-Key": ClusterClient.newIdempotencyKey()]
-      response = try await client.fetchJSON(client.post("/batches/\(id)/retry?\(query)", options, headers: headers))
-    } catch {
+    do throws(Failure) { response = try await submit(client) } catch {
       guard !includesRetried, error.code == "nothing_to_retry", let found = try await findEarlierRetry(client) else {
         throw error
       }
@@ -131,28 +127,16 @@ struct RetryPlan: Sendable {
     return try await conditions.judge(finalStatus, at: client)
   }
 
-  /// Warns if some of the tasks may already have taken effect and, in a terminal, asks the user whether to continue.
-  private func confirm(_ client: ClusterClient) async throws(Failure) {
-    var request = client.request("/batches/\(id)/retryable?\(query)")
+  /// Creates the new batch, and returns its status.
+  private func submit(_ client: ClusterClient) async throws(Failure) -> JSONValue {
+    var preview = client.request("/batches/\(id)/retryable?\(query)")
     // Disable the timeout, because the coordinator has to read every result of the batch.
-    request.timeout = nil
-    guard let warning = Self.warning(try await client.fetchJSON(request), errorsCommand: "errors \(id)") else { return }
-    Terminal.say(warning)
-    if asksForConfirmation, !Self.isConfirmed("retry anyway?") { throw Failure("nothing was sent") }
-  }
-
-  /// Returns a warning if `preview` (a count of the tasks to retry) includes tasks that may have taken effect;
-  /// otherwise nil.
-  static func warning(_ preview: JSONValue, errorsCommand: String) -> String? {
-    guard let unsafe = preview["may_have_executed"]?.int, unsafe > 0 else { return nil }
-    return "\(Quantity.count(unsafe)) of \(Quantity.counted(preview["tasks"]?.int ?? unsafe, "task")) may have taken "
-      + "effect, so a retry could repeat an order or a payment; `ignareo \(errorsCommand)` shows what failed"
-  }
-
-  static func isConfirmed(_ question: String) -> Bool {
-    Terminal.draw("\(question) [y/N] ")
-    // Blocking the event loop is acceptable here, because the command has nothing else to do.
-    return ["y", "yes"].contains(readLine()?.lowercased())
+    preview.timeout = nil
+    return try await consent.retry(previewed: client.fetchJSON(preview)) { safety throws(Failure) in
+      let headers: HTTPHeaders = ["Idempotency-Key": ClusterClient.newIdempotencyKey()]
+      return try await client.fetchJSON(
+        client.post("/batches/\(id)/retry?\(query)&\(safety)", options, headers: headers))
+    }
   }
 
   /// Returns the latest batch that has already retried some of the tasks that this command selects, or nil if there is

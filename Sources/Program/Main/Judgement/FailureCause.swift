@@ -47,7 +47,7 @@ struct FailureCause {
       return "\(finding) Check its proxy, and whether the hosts permit requests from its address."
     }
     guard let batch else { return "\(finding) Repair or drain that node." }
-    let caveat = ["dns", "connect", "tls"].contains(code) ? "" : " That also resends POSTs that may have taken effect."
+    let caveat = ["dns", "connect", "tls"].contains(code) ? "" : " POSTs that may have taken effect need --yes."
     return "\(finding) Repair or drain that node, then run `ignareo retry \(batch) --code \(code)`.\(caveat)"
   }
 

@@ -19,39 +19,47 @@ struct DeadLetterPlan: Sendable {
 
   private let action: Action
   private let name: String
-  private let query: String
-  /// Whether to prompt for confirmation.
+  /// The query parameters that select the dead letters.
+  private let filter: [String]
+  private let consent: RetryConsent
+  /// Whether to ask before discarding.
   private let needsConfirmation: Bool
 
   init(_ action: Action, of name: String, _ flags: ScannedFlags) throws(UsageError) {
     self.action = action
     self.name = name
-    let parameters = try RetryFilter(flags, statuses: ["error", "unknown"]).parameters
-    query = parameters.isEmpty ? "" : "?" + parameters.joined(separator: "&")
+    filter = try RetryFilter(flags, statuses: ["error", "unknown"]).parameters
+    consent = RetryConsent(flags, errorsCommand: "queue \(name) errors")
     needsConfirmation = !flags.has(.yes) && Terminal.isInteractive
   }
 
+  /// A retry or a discard is sent only once. Repeating it would also affect tasks that have failed again meanwhile.
   func run(_ client: ClusterClient) async throws(Failure) {
     switch action {
     case .errors: try await listErrors(client)
     case .retry:
-      try await confirmRetry(client)
-      try await remove(request("POST", "retry\(query)", client), counting: "retried", client)
+      let response = try await consent.retry(previewed: preview(client)) { safety throws(Failure) in
+        try await client.fetchJSONOnce(request("POST", "retry", filter + [safety], client))
+      }
+      try await report(response, counting: "retried", client)
     case .discard:
       try await confirmDiscard(client)
-      try await remove(request("DELETE", "errors\(query)", client), counting: "discarded", client)
+      try await report(client.fetchJSONOnce(request("DELETE", "errors", filter, client)), counting: "discarded", client)
     }
   }
 
   /// Builds a request without a timeout, because the coordinator reads every dead letter, which can take a long time.
-  private func request(_ method: String, _ route: String, _ client: ClusterClient) -> HTTPClientRequest {
-    var request = client.request("/queues/\(name)/\(route)", method: method)
+  private func request(_ method: String, _ route: String, _ parameters: [String], _ client: ClusterClient)
+    -> HTTPClientRequest
+  {
+    let query = parameters.isEmpty ? "" : "?" + parameters.joined(separator: "&")
+    var request = client.request("/queues/\(name)/\(route)\(query)", method: method)
     request.timeout = nil
     return request
   }
 
   private func listErrors(_ client: ClusterClient) async throws(Failure) {
-    let response = try await client.fetchJSON(request("GET", "errors", client))
+    let response = try await client.fetchJSON(request("GET", "errors", [], client))
     client.print(response, as: QueueText.errors(response, width: Terminal.outputColumns))
     if let count = response["dropped"]?.int {
       Terminal.say("\(Self.counted(count)) dropped since the coordinator started; its log has the cause")
@@ -62,35 +70,17 @@ struct DeadLetterPlan: Sendable {
         + "the coordinator's log has the cause")
   }
 
-  private func confirmRetry(_ client: ClusterClient) async throws(Failure) {
-    let preview = try await client.fetchJSON(request("GET", "retryable\(query)", client))
-    // `in_doubt` counts the dead letters whose retry may be missing from the journal, such as after a restore.
-    let duplicateWarning = preview["in_doubt"]?.int.flatMap { count in
-      count == 0
-        ? nil
-        : "\(Self.counted(count)) may have been retried already: the coordinator's data is a copy, or has lost "
-          + "records. Check the target before you retry them"
-    }
-    let warnings = [RetryPlan.warning(preview, errorsCommand: "queue \(name) errors"), duplicateWarning].compactMap(
-      \.self)
-    warnings.forEach(Terminal.say)
-    if needsConfirmation, !warnings.isEmpty, !RetryPlan.isConfirmed("retry anyway?") {
-      throw Failure("nothing was sent")
-    }
+  private func preview(_ client: ClusterClient) async throws(Failure) -> JSONValue {
+    try await client.fetchJSON(request("GET", "retryable", filter, client))
   }
 
   private func confirmDiscard(_ client: ClusterClient) async throws(Failure) {
     guard needsConfirmation else { return }
-    let count = try await client.fetchJSON(request("GET", "retryable\(query)", client))["tasks"]?.int ?? 0
-    if count > 0, !RetryPlan.isConfirmed("delete \(Self.counted(count))?") { throw Failure("nothing was deleted") }
+    let count = try await preview(client)["tasks"]?.int ?? 0
+    if count > 0, !Terminal.isConfirmed("delete \(Self.counted(count))?") { throw Failure("nothing was deleted") }
   }
 
-  /// Sends the retry or discard request only once. Repeating it would also affect tasks that have failed again in the
-  /// meantime.
-  private func remove(_ request: HTTPClientRequest, counting field: String, _ client: ClusterClient)
-    async throws(Failure)
-  {
-    let response = try await client.fetchJSONOnce(request)
+  private func report(_ response: JSONValue, counting field: String, _ client: ClusterClient) async throws(Failure) {
     let count = response[field]?.int ?? 0
     client.print(response, as: "\(field) \(Self.counted(count))\n")
     if let remaining = response["left"]?.int {

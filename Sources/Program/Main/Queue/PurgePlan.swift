@@ -16,7 +16,7 @@ struct PurgePlan: Sendable {
 
   func run(_ client: ClusterClient) async throws(Failure) {
     if needsConfirmation, let count = try await client.fetchJSON("/queues/\(name)")["queued"]?.int, count > 0,
-      !RetryPlan.isConfirmed("cancel up to \(Quantity.counted(count, "task"))?")
+      !Terminal.isConfirmed("cancel up to \(Quantity.counted(count, "task"))?")
     {
       throw Failure("nothing was cancelled")
     }

@@ -39,7 +39,8 @@ enum QueueAction: Sendable {
     (["create"], [.stopAfter.described(as: "pause after N consecutive 401, 402 or 403 responses of a host")]),
     (["create", "change"], [limit, .outageTimeout, ChangeCommand.priorityFlag]),
     (["create", "change", "resume"], [.secret]), (["resume"], [PauseCommand.resendFlag]),
-    (["results"], QueueReader.flags), (["retry", "discard", "purge"], [.yes.described(as: "do not ask first")]),
+    (["results"], QueueReader.flags),
+    (["retry", "discard", "purge"], [.yes.described(as: "do not ask; retry even tasks that may have taken effect")]),
     (["add"], AddPlan.flags), (["retry", "discard"], DeadLetterPlan.flags),
   ]
 

@@ -202,7 +202,9 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       let path = "/batches/\(batch)/retry?listed=true&new=\(cluster == nil)"
       return try await retry(path, key: request.key, inherit: request.inherits ?? batch, body: body)
     case .resendable(let batch):
-      return try await retry("/batches/\(batch)/retry?status=error,cancelled&resendable=true", key: request.key)
+      // The job matches the new tasks to its failures by their order, so none may be skipped.
+      let path = "/batches/\(batch)/retry?status=error,cancelled&resendable=true&new=false"
+      return try await retry(path, key: request.key)
     }
   }
 

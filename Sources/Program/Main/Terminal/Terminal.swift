@@ -10,6 +10,12 @@ enum Terminal {
   /// Whether a person can respond to a question.
   static var isInteractive: Bool { errorIsTerminal && isatty(STDIN_FILENO) == 1 }
 
+  static func isConfirmed(_ question: String) -> Bool {
+    draw("\(question) [y/N] ")
+    // Blocking the event loop is acceptable here, because the command has nothing else to do.
+    return ["y", "yes"].contains(readLine()?.lowercased())
+  }
+
   static func write(_ text: String, orSay remark: String? = nil) { write(Array(text.utf8), orSay: remark) }
 
   /// Writes data to standard output. If the write fails, the program exits. It prints the error first, unless the

@@ -80,19 +80,34 @@ final class DeadLetterRemoval {
     _ action: AuditAction, counting name: String, extract: @escaping @Sendable (DeadLetter) -> Value,
     remove: @escaping (DeadLetterLog, DeadLetterWalk<Value>.Piece, _ next: @escaping () -> Void) -> Void
   ) throws(Problem) {
-    let scan = DeadLetterScan<Value>(of: queue, exchange, fencing) { [choice] in
-      choice.includes($0) ? .some(extract($0)) : .none
+    let scan = DeadLetterScan(of: queue, exchange, fencing) { [choice] in
+      choice.includes($0) ? (value: extract($0), isUnsafe: choice.mustBeSafe && $0.mayHaveExecuted) : nil
     }
     try queue.deadLetters.lock(scan.remainingSegments, owner: queue.owner)
-    log.audit(action, queue.name, detail: choice.text, by: exchange)
-    scan.start { [self] log, piece, next in
-      // After a failure, the remaining chunks are only counted.
-      guard failure != nil else { return remove(log, piece) { next(nil) } }
-      remaining += piece.count
-      next(nil)
-    } done: { [self] interruption in
+    checkSafety { [self] in
+      log.audit(action, queue.name, detail: choice.text, by: exchange)
+      scan.start { [self] log, piece, next in
+        // `checkSafety` has not seen the dead letters that were unavailable then.
+        let isInDoubt = choice.mustBeSafe && queue.deadLetters.areInDoubt(in: log.name.segment, fencing.dataDoubt)
+        if piece.contains(where: { isInDoubt || $0.value.isUnsafe }) { failure = failure ?? RetryRisk.refusal }
+        // After a failure, the remaining chunks are only counted.
+        guard failure != nil else { return remove(log, piece.map { ($0.item, $0.value.value) }) { next(nil) } }
+        remaining += piece.count
+        next(nil)
+      } done: { [self] interruption in
+        queue.deadLetters.unlock()
+        respond(counting: name, interruption, unavailable: scan.unavailable)
+      }
+    }
+  }
+
+  /// Calls `proceed`, or refuses the whole request and unlocks the dead letters if it must be safe and is not.
+  private func checkSafety(_ proceed: @escaping () -> Void) {
+    guard choice.mustBeSafe else { return proceed() }
+    DeadLetterAssessment(of: queue, choice, exchange, fencing).start { [self] risk, interruption in
+      guard let problem = interruption ?? (risk.isSafe ? nil : RetryRisk.refusal) else { return proceed() }
       queue.deadLetters.unlock()
-      respond(counting: name, interruption, unavailable: scan.unavailable)
+      exchange.respond(problem)
     }
   }
 

@@ -46,28 +46,12 @@ struct DeadLetterReport {
     }
   }
 
-  /// Responds with how many tasks a retry would run, how many of them may already have taken effect, and how many are
-  /// in doubt. A dead letter is in doubt if it may already have been retried and the record of that retry is missing,
-  /// because its log is corrupt or another coordinator process may have had newer data.
+  /// Responds with the `RetryRisk` of a retry with the request's filter.
   func previewRetry() throws(Problem) {
     let choice = try RetryChoice(ofDeadLetters: RequestQuery(exchange))
-    let scan = DeadLetterScan(of: queue, exchange, fencing) {
-      choice.includes($0) ? RetryPreview.mayHaveExecuted($0) : nil
-    }
-    var counts = (tasks: 0, mayHaveExecuted: 0, inDoubt: 0)
-    scan.start { log, piece, next in
-      counts.tasks += piece.count
-      // Each element's `value` is the result of `mayHaveExecuted` above.
-      counts.mayHaveExecuted += piece.count(where: \.value)
-      let isInDoubt = log.isCorrupt || fencing.dataDoubt.covers(segment: log.name.segment)
-      if isInDoubt { counts.inDoubt += piece.count }
-      next(nil)
-    } done: { problem in
-      respond(problem, unavailable: scan.unavailable) {
-        $0.member("tasks", counts.tasks)
-        $0.member("may_have_executed", counts.mayHaveExecuted)
-        $0.member("in_doubt", counts.inDoubt)
-      }
+    let assessment = DeadLetterAssessment(of: queue, choice, exchange, fencing)
+    assessment.start { risk, problem in
+      respond(problem, unavailable: assessment.unavailable) { risk.write(into: &$0) }
     }
   }
 

@@ -27,6 +27,8 @@ final class RetriedTasks: @unchecked Sendable {
   /// The indexes of selected tasks that are still to be read. They are read a few at a time, because each task may be
   /// as large as a megabyte.
   private var pendingIndexes: ArraySlice<Int> = []
+  /// For a retry that must be safe, what the results of the tasks in `pendingIndexes` say about their effects.
+  private var evidence: [Int: EffectEvidence] = [:]
   /// The selected tasks whose journal records are corrupt: their number and the first index.
   private var corruptTasks: (count: Int, first: Int)?
   /// How many of the results read so far have the status `unknown`, which means that the task may have taken effect.
@@ -84,7 +86,10 @@ final class RetriedTasks: @unchecked Sendable {
 
   private func selectTasks(from lines: [ResultLine]) {
     unknownCount += lines.reduce(0) { $0 + ($1.status == .unknown ? 1 : 0) }
-    pendingIndexes = lines.compactMap { choice.index(of: $0) }.sorted()[...]
+    let selected = lines.compactMap { line in choice.index(of: line).map { (index: $0, line: line) } }
+    pendingIndexes = selected.map(\.index).sorted()[...]
+    evidence = [:]
+    if choice.mustBeSafe { for (index, line) in selected { evidence[index] = EffectEvidence(line) } }
     scheduleNextRead()
   }
 
@@ -105,7 +110,13 @@ final class RetriedTasks: @unchecked Sendable {
           let bytes = list.amendment?.applied(to: JSONValue(trusted: task.bytes)).bytes ?? task.bytes
           add(bytes, from: task)
         } else if let task = tasks[index] {
-          if !task.isInvalid { add(task.bytes, from: task) }
+          guard !task.isInvalid else { continue }
+          if let evidence = evidence[index],
+            choice.isInDoubt || evidence.isUnsafe(toRetry: JSONValue(trusted: task.bytes))
+          {
+            return done(RetryRisk.refusal)
+          }
+          add(task.bytes, from: task)
         } else {
           corruptTasks = ((corruptTasks?.count ?? 0) + 1, corruptTasks?.first ?? index)
         }
@@ -177,8 +188,9 @@ extension Problem {
       : "\(unknown) ended as unknown and may have taken effect; ?status=unknown retries them."
     let removed = choice.removedByQueue
     let queue = removed == 0 ? "" : "Its queue has retried or discarded \(removed) of its tasks. "
+    let again = choice.hasSkipped ? " With ?new=false, retried tasks are sent once more." : ""
     return Problem(
       status: 409, code: "nothing_to_retry", title: "There is nothing to retry",
-      detail: missing ?? "So far no task of this batch ended as \(choice.text). \(queue)\(others)")
+      detail: missing ?? "So far no task of this batch ended as \(choice.text). \(queue)\(others)\(again)")
   }
 }

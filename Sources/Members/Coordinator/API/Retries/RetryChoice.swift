@@ -20,8 +20,14 @@ struct RetryChoice: Sendable {
   let isResendableOnly: Bool
   /// The index of the only task to select. Nil selects any task.
   private let onlyIndex: Int?
+  /// Whether the retry is refused if it might send a selected task a second time; see `RetryRisk`.
+  let mustBeSafe: Bool
 
   var skipsRetried: Bool { alreadyRetried != nil }
+  /// Whether the selected tasks may have been retried without a record.
+  var isInDoubt: Bool { alreadyRetried?.isIncomplete ?? false }
+  /// Whether `?new=false` would select more tasks, or might.
+  var hasSkipped: Bool { alreadyRetried?.isEmpty == false }
   /// How many tasks of a segment are skipped because its queue has retried or discarded them.
   var removedByQueue: Int { alreadyRetried?.byQueue.count ?? 0 }
 
@@ -34,11 +40,12 @@ struct RetryChoice: Sendable {
 
   /// Tasks with the status `unknown` may have taken effect, so they are selected only if the query explicitly asks for
   /// them.
-  init(_ query: RequestQuery, _ alreadyRetried: RetriedFailures) throws(Problem) {
+  init(_ query: RequestQuery, _ alreadyRetried: RetriedFailures?) throws(Problem) {
     var statuses: Set<TaskState> = []
     var codes: Set<ErrorCode> = []
     var hosts: Set<String> = []
-    self.alreadyRetried = try query.flag("new") ? alreadyRetried : nil
+    self.alreadyRetried = try query.flag("new", fallback: true) ? alreadyRetried : nil
+    mustBeSafe = try query.flag("safe")
     isResendableOnly = try query.flag("resendable")
     onlyIndex = query["index"] == nil ? nil : try query.integer("index", in: 0...TaskTable.maxCount, fallback: 0)
     for item in query.items {
@@ -70,7 +77,7 @@ struct RetryChoice: Sendable {
   }
 
   init(ofDeadLetters query: RequestQuery) throws(Problem) {
-    try self.init(query, RetriedFailures([]))
+    try self.init(query, nil)
     guard statuses == [.cancelled] else { return }
     throw .badParameter("status", "cancelled", "error or unknown, because a cancelled task is no dead letter")
   }
@@ -103,7 +110,7 @@ struct RetryChoice: Sendable {
 
   /// Describes this retry for the new batch's manifest (its stored settings).
   ///
-  /// The description lets a later retry with `?new=true` skip the failures that this one covered: those that match the
+  /// The description lets a later retry skip the failures that this one covered: those that match the
   /// filter among the batch's first `results` results. A retry of specific indexes does not cover all matching
   /// failures, so it records `results: 0`.
   ///

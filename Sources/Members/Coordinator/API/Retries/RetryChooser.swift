@@ -6,10 +6,12 @@ import Net
 struct RetryChooser {
   private let retries: RetryRegistry
   private let queues: QueueRegistry
+  private let fencing: Fencing
 
-  init(retries: RetryRegistry, queues: QueueRegistry) {
+  init(retries: RetryRegistry, queues: QueueRegistry, fencing: Fencing) {
     self.retries = retries
     self.queues = queues
+    self.fencing = fencing
   }
 
   /// Calls `body` with the request's retry filter for a batch, or responds with an error. If the batch is a segment,
@@ -24,6 +26,7 @@ struct RetryChooser {
       do throws(Problem) {
         var alreadyRetried = retries.retriedFailures(of: batch.manifest)
         alreadyRetried.byQueue = try removedIndexes.get()
+        alreadyRetried.isIncomplete = queue.deadLetters.areInDoubt(in: batch.id, fencing.dataDoubt)
         try body(RetryChoice(query, alreadyRetried))
       } catch { exchange.respond(error) }
     }

@@ -4,9 +4,7 @@ import Loop
 import Messages
 import Net
 
-/// Serves `GET /batches/{id}/retryable`: counts the tasks that a retry would run, and how many of them may already have
-/// taken effect. The second count excludes repeatable tasks (those that are safe to run twice), unless their result has
-/// the status `unknown` or sets `may_have_executed`.
+/// Serves `GET /batches/{id}/retryable`, which computes the `RetryRisk` of a retry without running it.
 ///
 /// Guarded by: the loop's thread, on which every step runs.
 final class RetryPreview: @unchecked Sendable {
@@ -46,22 +44,11 @@ final class RetryPreview: @unchecked Sendable {
   private func count(_ line: ResultLine) {
     guard let index = choice.index(of: line) else { return }
     selectedCount += 1
-    switch Self.mayHaveExecuted(JSONValue(trusted: line.bytes.dropLast()), line.status) {
-    case true?: mayHaveExecutedCount += 1
-    case false?: break
-    case nil: undecidedIndexes.append(index)
+    switch EffectEvidence(line) {
+    case .mayHaveExecuted: mayHaveExecutedCount += 1
+    case .harmless: break
+    case .dependsOnTask: undecidedIndexes.append(index)
     }
-  }
-
-  /// Returns nil if the result alone does not decide it, because it depends on whether the task is repeatable.
-  private static func mayHaveExecuted(_ result: JSONValue, _ status: TaskState) -> Bool? {
-    if status == .unknown || result["error"]?["may_have_executed"]?.bool == true { return true }
-    return ResendSafety.isSafe(result, isRepeatable: nil) ? false : nil
-  }
-
-  /// The same check for a dead letter (a failed task of a queue), which includes both the result and the task.
-  static func mayHaveExecuted(_ letter: DeadLetter) -> Bool {
-    mayHaveExecuted(letter.result, letter.status) ?? letter.task.map { !isRepeatable($0) } ?? false
   }
 
   private func readTasks() {
@@ -70,22 +57,17 @@ final class RetryPreview: @unchecked Sendable {
     batch.journal.readTasks(indexes) { [self] read in
       guard case .success(let records) = read else { return exchange.respond(.unreadable) }
       mayHaveExecutedCount += indexes.count {
-        records[$0].map { !Self.isRepeatable(JSONValue(trusted: $0.bytes)) } == true
+        EffectEvidence.dependsOnTask.isUnsafe(toRetry: records[$0].map { JSONValue(trusted: $0.bytes) })
       }
       exchange.loop.execute { self.read() }
     }
   }
 
-  private static func isRepeatable(_ task: JSONValue) -> Bool {
-    task["repeatable"]?.bool ?? TaskSpec.isRepeatable(type: task["task"]?.string ?? "", args: task["args"]) ?? false
-  }
-
   private func respond() {
+    var risk = RetryRisk()
+    risk.add(selectedCount, mayHaveExecuted: mayHaveExecutedCount, isInDoubt: choice.isInDoubt)
     var writer = JSONWriter()
-    writer.object {
-      $0.member("tasks", selectedCount)
-      $0.member("may_have_executed", mayHaveExecutedCount)
-    }
+    writer.object { risk.write(into: &$0) }
     exchange.respond(json: writer.bytes)
   }
 }

@@ -109,6 +109,12 @@ final class DeadLetters {
     store.resumeRetention(queue)
   }
 
+  /// Whether the segment's dead letters may have been retried without a record, because their log is corrupt or
+  /// another coordinator may have had newer data.
+  func areInDoubt(in segment: UUIDv7, _ doubt: DataDoubt) -> Bool {
+    store[segment]?.isCorrupt == true || doubt.covers(segment: segment)
+  }
+
   /// Adds the tasks of these items to an open segment of the queue.
   ///
   /// - Parameters:
