@@ -1,4 +1,4 @@
-"""A retry repeats a write that may have taken effect only if it is told to."""
+"""A write that may have taken effect is repeated only after a confirmation."""
 
 import pytest
 from harness import Site, until
@@ -107,3 +107,20 @@ def test_a_repeated_request_retries_nothing(cluster):
     assert (failures.left(), status(main, f"{route}able?new=false")["tasks"]) == (0, 1)
     assert post(main, f"{route}?new=false", None)[0] == 202
     failures.site.wait_for(3)
+
+
+def test_a_slow_read_is_hedged_but_a_slow_write_is_not(cluster):
+    async def script(request):
+        if request.path == "/slow":
+            await site.gate.wait()
+        return 200
+
+    main, site = cluster(nodes=2), Site(script)
+    slow = [{"url": f"{site.url}/slow", "method": method} for method in ("DELETE", "PUT", "GET")]
+    tasks = [{"task": "http", "args": args} for args in slow + [{"url": site.url}] * 30]
+    path = "/batches/" + post(main, "/batches", {"tasks": tasks})[1]["id"]
+    site.wait_for(len(tasks) + 1)
+    site.open_gate()
+    until(lambda: status(main, path)["ok"] == len(tasks))
+    methods = sorted(request.method for request in site.requests if request.path == "/slow")
+    assert (methods, status(main, path)["hedged"]) == (["DELETE", "GET", "GET", "PUT"], 1)

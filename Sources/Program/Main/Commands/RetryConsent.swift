@@ -1,7 +1,7 @@
 import Flags
 import JSON
 
-/// Decides whether a retry may include tasks that it could send a second time. Only `--yes`, or an answer in a
+/// Decides whether a retry may include tasks that it could send a second time. Only `--yes`, or a confirmation in a
 /// terminal, allows that.
 struct RetryConsent: Sendable {
   private let isGiven: Bool

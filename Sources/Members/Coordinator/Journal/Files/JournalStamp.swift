@@ -4,7 +4,7 @@ import Loop
 /// done since. Every call blocks.
 ///
 /// The file contains its own birth time. Copying creates a file with another birth time, whereas mounting, `chown` and
-/// `mv` keep it. Inode numbers, device numbers and change times cannot tell those apart.
+/// `mv` keep it. Inode numbers, device numbers and change times cannot distinguish those.
 struct JournalStamp: Sendable {
   static let name = "stamp"
   private static let maxBytes = 64
