@@ -1,5 +1,7 @@
 """A write that may have taken effect is repeated only after a confirmation."""
 
+import pathlib
+
 import pytest
 from harness import Site, until
 from test_dead_letters import command
@@ -93,6 +95,25 @@ def test_a_dead_letter_in_doubt_needs_confirmation(cluster, retry, by_segment):
     retry(failures, is_confirmed=False, code=2)
     assert (failures.left(), len(failures.site.requests)) == (1, 1)
     retry(failures, is_confirmed=True, code=0)
+    failures.site.wait_for(2)
+
+
+@INTERFACES
+@pytest.mark.parametrize(("method", "code"), [("POST", 2), ("GET", 0)])
+def test_a_copy_does_not_know_whether_a_write_was_retried(cluster, retry, method, code):
+    failures = Failures(main := cluster(), "batch")
+    failures.add((method, 422))
+    assert main.call(f"{failures.path}/close", method="POST")[0] == 200
+    until(lambda: status(main, failures.path)["state"] == "done")
+    command(main, "backup", "backup.tar")
+    restore(main)
+    until(lambda: "retries_in_doubt" in pathlib.Path("data/term").read_text())
+    main.restart_coordinator()
+    retry(failures, is_confirmed=False, code=code)
+    if code:
+        assert (failures.left(), len(failures.site.requests)) == (1, 1)
+        command(main, "takeover", "--reuse-items")
+        retry(failures, is_confirmed=False, code=0)
     failures.site.wait_for(2)
 
 

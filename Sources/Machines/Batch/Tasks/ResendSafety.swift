@@ -5,7 +5,7 @@ package enum ResendSafety {
   /// - Parameters:
   ///   - result: the task's result line.
   ///   - isRepeatable: whether the task is safe to run twice, or nil if only the nodes know. With nil, the error
-  ///     decides, because only errors of non-repeatable tasks have a `may_have_executed` member.
+  ///     decides, because only errors of non-repeatable tasks set `may_have_executed` to true.
   package static func isSafe(_ result: JSONValue, isRepeatable: Bool?) -> Bool {
     if isRepeatable == true { return true }
     if result["status"]?.isString("cancelled") == true { return result["attempts"]?.int == 0 }

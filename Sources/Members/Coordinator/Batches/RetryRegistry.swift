@@ -113,8 +113,8 @@ struct RetriedFailures: Sendable {
   private let links: [RetryLink]
   /// If the batch belongs to a queue, the indexes of the tasks that the queue itself has retried or discarded.
   var byQueue: Set<Int> = []
-  /// Whether `byQueue` may lack some, because the queue's dead letters are in doubt.
-  var isIncomplete = false
+  /// The tasks whose retries may be missing from these records.
+  var doubt = RetryDoubt.noTasks
 
   var isEmpty: Bool { results.isEmpty && links.isEmpty && byQueue.isEmpty }
 

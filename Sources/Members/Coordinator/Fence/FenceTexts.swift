@@ -85,7 +85,9 @@ extension Problem {
 extension BatchDoubt {
   /// - Parameter resume: the command that resumes the batch or its queue.
   private static func choices(resume: String, cancel: String?, _ cause: Cause) -> String {
-    let moved = ". If the data was only moved while its coordinator was stopped, `\(resume) --resend` repeats nothing"
+    let moved =
+      ". If no coordinator has run on the original or on another copy since, as when the data was only moved to "
+      + "another disk, `\(resume) --resend` repeats nothing"
     return "`\(resume)` ends its unfinished non-repeatable tasks as unknown and runs the others; with --resend it "
       + "sends them all, perhaps a second time" + (cancel.map { "; and `\($0)` sends none" } ?? "")
       + (cause == .restored ? moved : "")

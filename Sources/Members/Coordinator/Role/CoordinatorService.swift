@@ -226,12 +226,13 @@ final class CoordinatorService: @unchecked Sendable {
   func serve(_ environment: CoordinatorAPI.Environment, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     fencing.onChanged = { [weak self] in self?.standingChanged() }
     // This journal may turn out to be a stale copy, such as a restored backup. Another coordinator may then already
-    // have sent the webhooks of its batches, used the items of its pools, or retried the failed tasks of its queues.
+    // have sent the webhooks of its batches, used the items of its pools, or retried its failed tasks.
     // Record which objects that could affect. IDs are ordered by time, so the newest ID of each kind covers the older
     // ones.
     fencing.inheritedData = DataDoubt(
       lastBatch: callbacks.newestBatch, lastPool: pools.all.filter { pools.hasUnusedItems($0) }.map(\.id).max(),
-      lastSegment: queues.lastSegmentWithDeadLetters)
+      lastSegment: queues.lastSegmentWithDeadLetters,
+      lastRetrySource: (registry.all.map(\.id) + registry.evictedIDs).max())
     dispatcher.begin(term, raiseEpoch: raiseEpoch)
     queues.start()
     schedules.restore()

@@ -12,7 +12,7 @@ extension Failure {
     ("DELETE /pools/{name}", "`ignareo pool NAME drop`"), ("POST /pools/{name}/items", "`ignareo pool NAME add`"),
     ("GET /queues", "`ignareo queues`"), ("PUT /queues/{name}", "`ignareo queue NAME create`"),
     ("PATCH /queues/{name}", "`ignareo queue NAME change`"),
-    ("POST /batches", "`ignareo submit`"), ("?status= and ?code=", "--status and --code"),
+    ("POST /batches", "`ignareo submit`"), ("?status=, ?code= and ?host=", "--status, --code and --host"),
     ("?status=unknown", "--status unknown"), ("?new=false", "--again"),
   ]
 

@@ -24,7 +24,7 @@ extension Command {
         let before = isPaused || resends ? nil : try await client.fetchJSON("/batches/\(id)")
         let response = try await client.setPaused(isPaused, id, secrets: secrets, resends: resends)
         if before?["in_doubt"]?.string != nil {
-          Terminal.say(PauseCommand.abandonedNote(of: "batch", retrying: "\(id)"))
+          Terminal.say(PauseCommand.abandonedNote(of: "batch", retry: "retry \(id)"))
         }
         return response
       }
@@ -47,8 +47,8 @@ enum PauseCommand {
   }
 
   /// Returns the notice to print when a batch or queue that was in doubt is resumed without `--resend`.
-  static func abandonedNote(of kind: String, retrying batch: String) -> String {
+  static func abandonedNote(of kind: String, retry command: String) -> String {
     "The \(kind) was in doubt, so its unfinished non-repeatable tasks are not sent, and end as unknown. "
-      + "`ignareo retry \(batch) --status unknown --yes` sends them, perhaps a second time."
+      + "`ignareo \(command) --status unknown --yes` sends them, perhaps a second time."
   }
 }

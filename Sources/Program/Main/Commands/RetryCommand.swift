@@ -66,7 +66,7 @@ struct RetryPlan: Sendable {
     options.secrets = try flags[.secret]
     includesRetried = flags.has("again")
     detach = flags.has(.detach)
-    consent = RetryConsent(flags, errorsCommand: "errors \(id)")
+    consent = RetryConsent(flags, for: "task", errorsCommand: "errors \(id)")
     output = try OutputChoice(flags)
     conditions = try flags[.failIf]
     if detach { try flags.refuse(OutputChoice.flags + [.failIf], "cannot be combined with --detach") }

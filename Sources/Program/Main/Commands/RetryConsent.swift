@@ -7,8 +7,11 @@ struct RetryConsent: Sendable {
   private let isGiven: Bool
   /// The arguments of the command that shows what failed.
   private let errorsCommand: String
+  /// What the command calls a failed task.
+  private let noun: String
 
-  init(_ flags: ScannedFlags, errorsCommand: String) {
+  init(_ flags: ScannedFlags, for noun: String, errorsCommand: String) {
+    self.noun = noun
     isGiven = flags.has(.yes)
     self.errorsCommand = errorsCommand
   }
@@ -54,7 +57,7 @@ struct RetryConsent: Sendable {
     }
     if let count = preview["in_doubt"]?.int, count > 0 {
       warnings.append(
-        "\(Quantity.counted(count, "dead letter")) may have been retried already: the coordinator's data is a copy, "
+        "\(Quantity.counted(count, noun)) may have been retried already: the coordinator's data is a copy, "
           + "or has lost records. Check the target before you retry them")
     }
     return warnings

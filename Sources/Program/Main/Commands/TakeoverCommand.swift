@@ -10,13 +10,15 @@ import JSON
 /// - To claim the nodes is to make them reject earlier coordinators (fencing).
 extension Command {
   private static let reuseItems = Flag(
-    "reuse-items", .boolean, "let new batches take from its pools, whose items may have been used", env: .ignored)
+    "reuse-items", .boolean,
+    "trust its pools and its record of retries, although items may be used and tasks retried twice", env: .ignored)
 
   static let takeover = Command(
     "takeover", "", "activates a coordinator that has stale or restored data",
     examples: ["ignareo takeover --coordinator host-2:55555"],
     details: """
-      Use it only if the newest data is lost. The coordinator claims the nodes and sends the webhooks that it has held.
+      Use it only if the newest data is lost, or is this copy. The coordinator claims the nodes and sends the webhooks \
+      that it has held.
       Its batches in doubt stay paused until `ignareo resume`. It does not take over while a twin is active.
       """, flags: ClusterClient.flags + [reuseItems]
   ) { flags in

@@ -29,7 +29,7 @@ struct DeadLetterPlan: Sendable {
     self.action = action
     self.name = name
     filter = try RetryFilter(flags, statuses: ["error", "unknown"]).parameters
-    consent = RetryConsent(flags, errorsCommand: "queue \(name) errors")
+    consent = RetryConsent(flags, for: "dead letter", errorsCommand: "queue \(name) errors")
     needsConfirmation = !flags.has(.yes) && Terminal.isInteractive
   }
 

@@ -136,7 +136,7 @@ enum QueueAction: Sendable {
     case .show: return try await client.fetchJSON(path)
     case .create(let options): return try await client.fetchJSON(client.request(path, method: "PUT", json: options))
     case .add(let plan): return try await plan.send(to: .queue(name), client)
-    case .change(let body): return try await change(path, body, client)
+    case .change(let body): return try await change(name, at: path, body, client)
     case .forget(let cursor): return try await forget(cursor, path, client)
     case .results(let options): try await QueueReader(of: name, options, client).run()
     case .deadLetters(let plan): try await plan.run(client)
@@ -154,12 +154,16 @@ enum QueueAction: Sendable {
       client.request("\(path)/cursors?name=\(PercentEncoding.encoded(name))", method: "DELETE"))
   }
 
-  private func change(_ path: String, _ body: JSONValue, _ client: ClusterClient) async throws(Failure) -> JSONValue {
+  private func change(_ name: String, at path: String, _ body: JSONValue, _ client: ClusterClient) async throws(Failure)
+    -> JSONValue
+  {
     // A queue is in doubt if its data was restored from a backup, so that tasks may have run without a record. Resuming
     // it without `--resend` abandons those tasks, so fetch its state first to warn the user.
     let before = body["paused"]?.bool == false && body["resend"] == nil ? try await client.fetchJSON(path) : nil
     let queue = try await client.fetchJSON(client.request(path, method: "PATCH", json: body))
-    if before?["in_doubt"] != nil { Terminal.say(PauseCommand.abandonedNote(of: "queue", retrying: "BATCH")) }
+    if before?["in_doubt"] != nil {
+      Terminal.say(PauseCommand.abandonedNote(of: "queue", retry: "queue \(name) retry"))
+    }
     return queue
   }
 }

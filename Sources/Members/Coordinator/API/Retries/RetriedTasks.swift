@@ -111,8 +111,8 @@ final class RetriedTasks: @unchecked Sendable {
           add(bytes, from: task)
         } else if let task = tasks[index] {
           guard !task.isInvalid else { continue }
-          if let evidence = evidence[index],
-            choice.isInDoubt || evidence.isUnsafe(toRetry: JSONValue(trusted: task.bytes))
+          if let evidence = evidence[index], case let json = JSONValue(trusted: task.bytes),
+            evidence.isUnsafe(toRetry: json) || choice.doubt.covers(json)
           {
             return done(RetryRisk.refusal)
           }

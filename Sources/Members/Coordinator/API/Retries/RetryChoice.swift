@@ -24,8 +24,7 @@ struct RetryChoice: Sendable {
   let mustBeSafe: Bool
 
   var skipsRetried: Bool { alreadyRetried != nil }
-  /// Whether the selected tasks may have been retried without a record.
-  var isInDoubt: Bool { alreadyRetried?.isIncomplete ?? false }
+  var doubt: RetryDoubt { alreadyRetried?.doubt ?? .noTasks }
   /// Whether `?new=false` would select more tasks, or might.
   var hasSkipped: Bool { alreadyRetried?.isEmpty == false }
   /// How many tasks of a segment are skipped because its queue has retried or discarded them.

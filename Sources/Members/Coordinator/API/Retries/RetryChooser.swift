@@ -1,3 +1,4 @@
+import Batch
 import Net
 
 /// Builds the `RetryChoice` of a request, which leaves out the tasks that a batch or a queue has already retried.
@@ -20,13 +21,15 @@ struct RetryChooser {
     of batch: BatchRecord, _ exchange: HTTPExchange, _ body: @escaping (RetryChoice) throws(Problem) -> Void
   ) throws(Problem) {
     let query = RequestQuery(exchange)
-    let choice = try RetryChoice(query, retries.retriedFailures(of: batch.manifest))
+    var recorded = retries.retriedFailures(of: batch.manifest)
+    if fencing.dataDoubt.covers(retriesOf: batch.id) { recorded.doubt = .nonRepeatableTasks }
+    let choice = try RetryChoice(query, recorded)
     guard choice.skipsRetried, let queue = queues.queue(withDeadLettersOf: batch.id) else { return try body(choice) }
     queue.deadLetters.findRemoved(in: batch.id) { removedIndexes in
       do throws(Problem) {
         var alreadyRetried = retries.retriedFailures(of: batch.manifest)
         alreadyRetried.byQueue = try removedIndexes.get()
-        alreadyRetried.isIncomplete = queue.deadLetters.areInDoubt(in: batch.id, fencing.dataDoubt)
+        if queue.deadLetters.areInDoubt(in: batch.id, fencing.dataDoubt) { alreadyRetried.doubt = .allTasks }
         try body(RetryChoice(query, alreadyRetried))
       } catch { exchange.respond(error) }
     }

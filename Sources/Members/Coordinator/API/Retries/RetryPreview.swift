@@ -15,11 +15,9 @@ final class RetryPreview: @unchecked Sendable {
   private let lastSeq: Int
   /// The sequence number of the last result that was read.
   private var seq = 0
-  /// The indexes of tasks whose results do not rule out a side effect. Each must be read to see whether it is
-  /// repeatable.
-  private var undecidedIndexes: ArraySlice<Int> = []
-  private var selectedCount = 0
-  private var mayHaveExecutedCount = 0
+  /// The selected tasks whose risk depends on whether they are repeatable, so that they must be read.
+  private var undecided: ArraySlice<(index: Int, evidence: EffectEvidence)> = []
+  private var risk = RetryRisk()
 
   init(of batch: BatchRecord, _ choice: RetryChoice, _ exchange: HTTPExchange) {
     self.choice = choice
@@ -30,42 +28,39 @@ final class RetryPreview: @unchecked Sendable {
 
   func read() {
     guard exchange.isOpen else { return }
-    guard undecidedIndexes.isEmpty else { return readTasks() }
+    guard undecided.isEmpty else { return readTasks() }
     guard seq < lastSeq else { return respond() }
     batch.journal.readResults(after: seq, through: lastSeq, upTo: CoordinatorLimits.resultReadBytes) { [self] read in
       guard case .success(let lines) = read else { return exchange.respond(.unreadable) }
       seq = lines.last?.seq ?? lastSeq
-      lines.forEach(count)
-      undecidedIndexes.sort()
+      lines.forEach(select)
+      undecided.sort { $0.index < $1.index }
       exchange.loop.execute { self.read() }
     }
   }
 
-  private func count(_ line: ResultLine) {
+  private func select(_ line: ResultLine) {
     guard let index = choice.index(of: line) else { return }
-    selectedCount += 1
-    switch EffectEvidence(line) {
-    case .mayHaveExecuted: mayHaveExecutedCount += 1
-    case .harmless: break
-    case .dependsOnTask: undecidedIndexes.append(index)
-    }
+    let evidence = EffectEvidence(line)
+    let needsTask = evidence == .dependsOnTask || choice.doubt == .nonRepeatableTasks
+    if needsTask { undecided.append((index, evidence)) } else { count(evidence, task: nil) }
+  }
+
+  private func count(_ evidence: EffectEvidence, task: JSONValue?) {
+    risk.add(1, mayHaveExecuted: evidence.isUnsafe(toRetry: task) ? 1 : 0, isInDoubt: choice.doubt.covers(task))
   }
 
   private func readTasks() {
-    let indexes = Array(undecidedIndexes.prefix(RetriedTasks.tasksPerRead(of: batch)))
-    undecidedIndexes = undecidedIndexes.dropFirst(indexes.count)
-    batch.journal.readTasks(indexes) { [self] read in
+    let tasks = undecided.prefix(RetriedTasks.tasksPerRead(of: batch))
+    undecided = undecided.dropFirst(tasks.count)
+    batch.journal.readTasks(tasks.map(\.index)) { [self] read in
       guard case .success(let records) = read else { return exchange.respond(.unreadable) }
-      mayHaveExecutedCount += indexes.count {
-        EffectEvidence.dependsOnTask.isUnsafe(toRetry: records[$0].map { JSONValue(trusted: $0.bytes) })
-      }
+      for (index, evidence) in tasks { count(evidence, task: records[index].map { JSONValue(trusted: $0.bytes) }) }
       exchange.loop.execute { self.read() }
     }
   }
 
   private func respond() {
-    var risk = RetryRisk()
-    risk.add(selectedCount, mayHaveExecuted: mayHaveExecutedCount, isInDoubt: choice.isInDoubt)
     var writer = JSONWriter()
     writer.object { risk.write(into: &$0) }
     exchange.respond(json: writer.bytes)

@@ -8,7 +8,7 @@ import Net
 struct RetryRisk {
   private(set) var tasks = 0
   private(set) var mayHaveExecuted = 0
-  /// The dead letters (failed tasks of a queue) that may have been retried without a record.
+  /// The tasks that may have been retried without a record; see `RetryDoubt`.
   private(set) var inDoubt = 0
 
   var isSafe: Bool { mayHaveExecuted == 0 && inDoubt == 0 }
@@ -54,11 +54,27 @@ enum EffectEvidence: Sendable {
   ///
   /// - Parameter task: nil if the task is lost, so that no retry can send it.
   func isUnsafe(toRetry task: @autoclosure () -> JSONValue?) -> Bool {
-    guard self == .dependsOnTask else { return self == .mayHaveExecuted }
-    guard let task = task() else { return false }
-    let type = task["task"]?.string ?? ""
-    return !(task["repeatable"]?.bool ?? TaskSpec.isRepeatable(type: type, args: task["args"]) ?? false)
+    self == .mayHaveExecuted || self == .dependsOnTask && task().map(isRepeatable) == false
   }
+}
+
+/// Which failed tasks of a batch may have been retried without a record, because the journal is a copy or has lost
+/// records.
+enum RetryDoubt: Sendable {
+  case noTasks
+  /// A second retry of a repeatable task would only make another batch.
+  case nonRepeatableTasks
+  /// The dead letters of a queue, whose consumer would get a second result.
+  case allTasks
+
+  func covers(_ task: @autoclosure () -> JSONValue?) -> Bool {
+    self == .allTasks || self == .nonRepeatableTasks && task().map(isRepeatable) == false
+  }
+}
+
+/// A type that only the nodes know counts as not repeatable.
+private func isRepeatable(_ task: JSONValue) -> Bool {
+  task["repeatable"]?.bool ?? TaskSpec.isRepeatable(type: task["task"]?.string ?? "", args: task["args"]) ?? false
 }
 
 extension DeadLetter {
