@@ -143,7 +143,8 @@ def test_yesterdays_failures_again_and_never_twice(site, run, tmp_path):
     batch = json.loads(run("batches", "--json").stdout)["batches"][0]["id"]
     assert "http_status 500" in run("errors", batch).stdout
     site.seen.clear()
-    assert run("retry", batch, "--output", "again.csv").returncode == 0
+    assert (run("retry", batch).returncode, site.seen) == (2, [])
+    assert run("retry", batch, "--yes", "--output", "again.csv").returncode == 0
     again = run("retry", batch)
     assert again.returncode == 0
     assert "nothing was sent now" in again.stderr

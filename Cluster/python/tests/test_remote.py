@@ -108,7 +108,7 @@ def test_a_retry_has_the_code(members, remote, tmp_path):
     assert isinstance(remote.submit(calls.touch, tmp_path / "new" / "file").exception(WAIT_S), FileNotFoundError)
     remote.shutdown()
     (tmp_path / "new").mkdir()
-    members.command("retry", members.newest_batch())
+    members.command("retry", members.newest_batch(), "--yes")
     assert (tmp_path / "new" / "file").exists()
 
 

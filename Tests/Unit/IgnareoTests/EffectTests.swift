@@ -5,7 +5,8 @@ import Testing
 
 @testable import Ignareo
 
-/// A custom task that is not repeatable is never retried once it may have had a side effect, whatever its error.
+/// A custom task that is not repeatable is never retried, whatever its error. A repeatable one reports the effects that
+/// the node has seen, since a coordinator may not count it as repeatable.
 @Suite("Side effects of a task before it fails", .timeLimit(.minutes(2)))
 struct EffectTests {
   /// Runs a task that calls `body` and then fails with a connection error. Returns the number of attempts started (at
@@ -37,39 +38,50 @@ struct EffectTests {
     }.value
   }
 
-  @Test("an order that was placed is not placed again because a later request could not connect")
-  func placed() async throws {
+  private func reportsEffect(_ body: @escaping @Sendable (Session, TaskContext) async throws -> Void) async throws
+    -> Bool?
+  {
+    let (begun, failure) = try await attempts(repeatable: true, body)
+    #expect(begun == 2)
+    return failure?.mayHaveTakenEffect
+  }
+
+  @Test("a task that is not repeatable is not retried, whichever request it sent", arguments: [false, true])
+  func notRepeatable(writes: Bool) async throws {
     try await withShop { url async throws in
-      let once = try await attempts { session, _ in _ = try await session.post(url) }
+      let once = try await attempts { session, _ in _ = try await writes ? session.post(url) : session.get(url) }
       #expect(once.begun == 1)
       #expect(once.failure?.code == .connect && once.failure?.mayHaveTakenEffect == true)
-      // The same holds if a child task sends the request.
-      let inside = try await attempts { session, context in
+    }
+  }
+
+  @Test("a write is an effect, also that of a child task, although a later request could not connect")
+  func placed() async throws {
+    try await withShop { url async throws in
+      let direct = try await reportsEffect { session, _ in _ = try await session.post(url) }
+      let inside = try await reportsEffect { session, context in
         try await context.spawn { _ in _ = try await session.put(url) }.value
       }
-      #expect(inside.begun == 1)
-      let byName = try await attempts { _, context in
+      let byName = try await reportsEffect { _, context in
         _ = try await context.spawn("http", ["url": url, "method": "POST"]).value
       }
-      #expect(byName.begun == 1)
-      #expect(try await attempts(repeatable: true) { session, _ in _ = try await session.post(url) }.begun == 2)
+      #expect([direct, inside, byName] == [true, true, true])
     }
   }
 
-  @Test("a task that sent only GET requests is retried")
+  @Test("a GET is no effect")
   func onlyRead() async throws {
     try await withShop { url async throws in
-      let read = try await attempts { session, _ in _ = try await session.get(url) }
-      #expect(read.begun == 2 && read.failure?.mayHaveTakenEffect == false)
-      let byName = try await attempts { _, context in _ = try await context.spawn("http", ["url": url]).value }
-      #expect(byName.begun == 2)
+      let direct = try await reportsEffect { session, _ in _ = try await session.get(url) }
+      let byName = try await reportsEffect { _, context in _ = try await context.spawn("http", ["url": url]).value }
+      #expect([direct, byName] == [false, false])
     }
   }
 
-  @Test("a task whose POST was certainly never sent is retried")
+  @Test("a POST that was certainly never sent is no effect")
   func neverLeft() async throws {
     // Nothing listens on port 1.
-    let refused = try await attempts { session, _ in _ = try await session.post("http://127.0.0.1:1/") }
-    #expect(refused.begun == 2 && refused.failure?.mayHaveTakenEffect == false)
+    let refused = try await reportsEffect { session, _ in _ = try await session.post("http://127.0.0.1:1/") }
+    #expect(refused == false)
   }
 }

@@ -24,7 +24,7 @@ import Testing
     let text = ErrorsCommand.text(errors, nodes: nodes)
     #expect(text.contains("Only node c") && text.contains("Node c: hangs.") && !text.contains("Node d"))
     #expect(text.contains("ignareo retry b1 --code x") == !hasStatus)
-    #expect(text.contains("resends POSTs") == !hasStatus)
+    #expect(text.contains("--yes") == !hasStatus)
     #expect(WhyCommand.failures(errors).joined().contains("all on node c"))
   }
 

@@ -47,8 +47,8 @@ export function form({ title, body, action, isDestructive = false, send }) {
 }
 
 /**
- * Calls `send` with the query parameter `safe`, after asking for confirmation if a task could be sent twice. `counts` is
- * from a `retryable` route. With `safe`, the coordinator refuses such a task that has failed since.
+ * Calls `send` with the query parameter `safe`, after asking for confirmation if a task could be sent twice. `counts`
+ * is from a `retryable` route. With `safe`, the coordinator refuses such a task that has failed since.
  */
 export function confirmRerun(counts, send) {
   // `in_doubt` counts dead letters that may have been retried already, without a record in the journal.
