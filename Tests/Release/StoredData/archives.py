@@ -87,7 +87,7 @@ class Archive:
             [vars(each) | {"body": each.body.decode("latin-1")} for each in site.requests] for site in Site.running
         ]
         MANIFEST.write_text(json.dumps({"notes": self.notes, "sites": sites}))
-        # With its stamp, an unpacked journal would count as a copy.
+        # With its stamp, an extracted journal would count as a copy.
         unwanted = "./log", "./*.log", "__pycache__", "stamp"
         omitted = "--no-wildcards-match-slash", *(f"--exclude={name}" for name in unwanted)
         owner = "--owner=0", "--group=0", "--numeric-owner"
