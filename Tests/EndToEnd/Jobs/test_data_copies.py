@@ -48,11 +48,24 @@ def test_a_copy_that_is_put_back_repeats_no_order(cluster, put_back):
     assert (finish_on_a_new_node(main, batch)["unknown"], len(site.requests)) == (5, 5)
 
 
+@pytest.mark.parametrize("tool", ["cp -a", "rsync -a --delete", "rsync -a --inplace"])
+def test_a_copy_of_a_running_coordinator_repeats_no_order_after_a_crash(cluster, tool):
+    main, site = cluster(nodes=0), Site()
+    batch = submit_orders(main, site)
+    subprocess.run(f"{tool} data/. copy", shell=True, check=True)
+    assert finish_on_a_new_node(main, batch)["ok"] == 5
+    restart(main, f"rm data/batches/*/ended; {tool} copy/. data")
+    wait_for_doubt(main, batch)
+    command(main, "resume", batch)
+    assert (finish_on_a_new_node(main, batch)["unknown"], len(site.requests)) == (5, 5)
+
+
 def test_the_stamp_is_renewed_during_a_run_and_at_its_end(cluster):
     stamp = pathlib.Path("data/stamp")
     cluster(nodes=0, coordinator_flags=("--keep", "1s"))
-    first = stamp.read_text()
-    until(lambda: stamp.read_text() != first)
+    # Reading the stamp would be a reason of its own to renew it.
+    first = stamp.stat().st_mtime_ns
+    until(lambda: stamp.stat().st_mtime_ns != first)
 
     main, stamp = cluster(nodes=0, coordinator_flags=("--journal", "files", "--data", "b")), pathlib.Path("b/stamp")
     first = stamp.read_text()

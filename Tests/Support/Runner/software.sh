@@ -17,7 +17,7 @@ need_basics() {
 need_servers() {
   need nginx-light golang-go golang-github-hashicorp-memberlist-dev serf python3 python3-websockets \
     python3-prometheus-client iproute2 nftables wireguard-tools wireguard-go curl postgresql pgbouncer \
-    prometheus openssl jq
+    prometheus openssl jq rsync
 }
 
 python_tools() { need_python_tools python Cluster/python/tests/requirements.txt; }

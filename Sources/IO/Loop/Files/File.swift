@@ -120,6 +120,14 @@ package final class File: Sendable {
     fchmod(descriptor, status.permissions)
   }
 
+  /// Sets the modification time, unless it is later already. Best effort: errors are ignored.
+  package func postdate(to time: Duration) {
+    guard let modified = try? status().modified, modified < time else { return }
+    let later = timespec(
+      tv_sec: Int(time.components.seconds), tv_nsec: Int(time.components.attoseconds / 1_000_000_000))
+    futimens(descriptor, [later, later])
+  }
+
   /// Clears the permission bits for group and others. Best effort: a failure of fchmod(2) is ignored.
   package func restrictToOwner() throws(FileError) { fchmod(descriptor, try status().permissions & 0o700) }
 

@@ -9,15 +9,16 @@ struct JournalStamp: Sendable {
   static let name = "stamp"
   private static let maxBytes = 64
 
-  private let path: String
+  let directory: String
 
-  init(directory: String) { path = "\(directory)/\(Self.name)" }
+  private var path: String { "\(directory)/\(Self.name)" }
 
   /// Whether the content was written for another file. A missing or empty stamp is no evidence, and neither is a file
   /// system without birth times.
   var isCopy: Bool {
     get throws(FileError) {
-      guard let file = try File.openIfExists(path) else { return false }
+      // Not read-only, which `ReadWatch` would report.
+      guard let file = try File.openIfExists(path, .readWrite) else { return false }
       let stored = try file.read(Self.maxBytes, at: 0)
       let expected = Self.content(for: file)
       return !stored.isEmpty && !expected.isEmpty && stored != expected
@@ -26,11 +27,13 @@ struct JournalStamp: Sendable {
 
   /// Replaces the file, because a copy that is written over an existing file keeps that file's birth time. The evidence
   /// of a copy stays until `reset`. So does the old file if the disk is full, which only makes it older.
-  func renew() {
-    guard (try? isCopy) == false else { return }
-    try? replace()
+  ///
+  /// - Returns: whether the file was replaced.
+  @discardableResult func renew() -> Bool {
+    guard (try? isCopy) == false, (try? replace()) != nil else { return false }
     // Some network and FUSE file systems change the birth time in a rename. Each start would then be in doubt.
     discardEvidence()
+    return true
   }
 
   /// Makes the directory an original again. Call this once the doubt is durable elsewhere.
@@ -44,6 +47,8 @@ struct JournalStamp: Sendable {
   private func replace() throws(FileError) {
     let replacement = try AtomicFile(replacing: path)
     try replacement.file.write(Self.content(for: replacement.file)[...])
+    // `rsync` skips a file with the same size and the same second of modification, so it would not put a stamp back.
+    if let old = try? FileStatus(at: path) { replacement.file.postdate(to: old.modified + .seconds(1)) }
     try replacement.file.sync(.all)
     _ = try replacement.publish()
   }
