@@ -38,41 +38,47 @@ import Testing
     }
   }
 
-  @Test("a stamp that was read is renewed once, and only if the journal changes")
+  @Test("a live stamp that was read is renewed once, and nothing else in the directory changes")
   func readers() throws {
-    try withJournal { terms, stamp, path in
+    try withJournal { terms, stamp, _ in
       let keeper = StampKeeper(stamp, log: .silent)
-      func renews(_ step: () -> Void) throws -> Bool {
-        let before = try FileStatus(at: path)
-        step()
-        return try FileStatus(at: path) != before
+      let live = "\(stamp.liveDirectory)/stamp"
+      func changes() throws -> [String] {
+        let before = try [live, terms.directory].map { (path: $0, status: try FileStatus(at: $0)) }
+        keeper.renewIfRead()
+        return try before.filter { try FileStatus(at: $0.path) != $0.status }.map(\.path)
       }
       _ = try terms.advance(identity: "c")
-      _ = File.text(at: "\(terms.directory)/term")
-      #expect(try !renews(keeper.willChange))
-      _ = File.text(at: path)
-      #expect(
-        try [renews(keeper.willChange), renews(keeper.willChange), renews(keeper.check)] == [true, false, false])
-      // A slow copy reaches the stamp after the last change.
-      _ = File.text(at: path)
-      #expect(try renews(keeper.check))
-      // The journal is idle now.
-      _ = File.text(at: path)
-      #expect(try [renews(keeper.check), renews(keeper.willChange)] == [false, true])
+      #expect(try changes().isEmpty)
+      let copy = try File.contents(at: live)
+      #expect(try [changes(), changes()] == [[live], []])
+      try File(live, [.writeOnly, .truncate]).write(copy[...])
+      #expect(try stamp.isCopy)
     }
   }
 
-  @Test("a stamp that cannot be watched is renewed before each change")
+  @Test("a stamp that cannot be watched is renewed each time")
   func unwatched() throws {
     try withJournal { terms, _, _ in
       let stamp = JournalStamp(directory: "\(terms.directory)/late")
       let keeper = StampKeeper(stamp, log: .silent)
-      try Directory.create(stamp.directory)
+      try Directory.create("\(terms.directory)/late")
       let times = try (0..<3).map { _ in
-        keeper.willChange()
-        return try FileStatus(at: "\(stamp.directory)/stamp").modified
+        keeper.renewIfRead()
+        return try FileStatus(at: "\(stamp.liveDirectory)/stamp").modified
       }
       #expect(Set(times).count == 3)
+    }
+  }
+
+  @Test("the live stamp of data that was moved without its stamp never becomes evidence")
+  func moved() throws {
+    try withJournal { _, stamp, path in
+      try Directory.create(stamp.liveDirectory)
+      try AtomicFile.write(Self.foreign, to: "\(stamp.liveDirectory)/stamp")
+      #expect(try !stamp.isCopy)
+      stamp.renew()
+      #expect(try !stamp.isCopy && Directory.exists(path))
     }
   }
 

@@ -13,7 +13,7 @@ final class FileStore: JournalStore, @unchecked Sendable {
   var onFailureChanged: () -> Void = {}
 
   /// Nil for a journal that is meant to be copied, such as a job's state.
-  private let stamp: StampKeeper?
+  private let keeper: StampKeeper?
   private let loop: EventLoop
   private let log: Log
   private let quick: BackgroundThread
@@ -29,7 +29,7 @@ final class FileStore: JournalStore, @unchecked Sendable {
 
   init(_ directory: JournalDirectory, stamp: JournalStamp? = nil, on loop: EventLoop, log: Log) throws(LoopError) {
     self.directory = directory
-    self.stamp = stamp.map { StampKeeper($0, log: log) }
+    keeper = stamp.map { StampKeeper($0, log: log) }
     self.loop = loop
     self.log = log
     quick = try BackgroundThread("journal-quick")
@@ -43,8 +43,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
     monitorTimer = loop.schedule(after: JournalLimits.diskCheckInterval) { [weak self] in
       guard let self else { return }
       let isFailing = failure != nil
-      monitor.run(on: loop) { [directory, stamp] in
-        stamp?.check()
+      monitor.run(on: loop) { [directory, keeper] in
+        keeper?.renewIfRead()
         return isFailing ? directory.probe() : directory.failure
       } then: { [weak self] found in
         guard let self, monitorTimer != nil else { return }
@@ -59,8 +59,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
 
   func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalFailure?]) -> Void) {
     let wasFailing = failure != nil
-    (lane == .quick ? quick : bulk).run(on: loop) { [directory, stamp] in
-      stamp?.willChange()
+    (lane == .quick ? quick : bulk).run(on: loop) { [directory, keeper] in
+      keeper?.renewIfRead()
       let failures = directory.write(group)
       // A batch whose write failed is rejected and dropped, which clears its own failure. So probe the disk to learn
       // whether the next write would fail too.
@@ -77,8 +77,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
   }
 
   func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
-    let remove: @Sendable () -> Bool = { [directory, stamp, log] in
-      stamp?.willChange()
+    let remove: @Sendable () -> Bool = { [directory, keeper, log] in
+      keeper?.renewIfRead()
       do throws(FileError) {
         // If even the tombstone cannot be written, delete everything. Free space matters more than remembering the
         // batch's idempotency key.
@@ -103,9 +103,9 @@ final class FileStore: JournalStore, @unchecked Sendable {
   func hasFailedToDrop(_ owner: UUIDv7) -> Bool { undeleted.contains(owner) }
 
   func save(uptime: Int64) {
-    monitor.run { [directory, stamp] in
+    monitor.run { [directory, keeper] in
       directory.save(uptime: uptime)
-      stamp?.renew()
+      keeper?.stamp.renew()
     }
   }
 

@@ -36,11 +36,13 @@ extension JournalDirectory {
   /// Removes the temporary files left by processes that exited during an atomic write of a metadata file.
   func removeTemporaryFiles() throws(FileError) {
     let destinations = BackupFormat.metadataNames + [JournalStamp.name]
-    for name in try Directory.names(in: path) {
-      // `AtomicFile` names a temporary file after its destination, plus a dot and six characters.
-      let parts = name.split(separator: ".", omittingEmptySubsequences: false)
-      guard parts.count == 2, destinations.contains(String(parts[0])), parts[1].utf8.count == 6 else { continue }
-      try? Directory.removeFile("\(path)/\(name)")
+    for directory in [path, JournalStamp(directory: path).liveDirectory] {
+      for name in try Directory.names(in: directory) {
+        // `AtomicFile` names a temporary file after its destination, plus a dot and six characters.
+        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+        guard parts.count == 2, destinations.contains(String(parts[0])), parts[1].utf8.count == 6 else { continue }
+        try? Directory.removeFile("\(directory)/\(name)")
+      }
     }
   }
 }

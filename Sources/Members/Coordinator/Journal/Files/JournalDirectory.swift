@@ -9,7 +9,7 @@ import Loop
 ///     DIR/format            the version of this layout
 ///     DIR/identity          the name by which nodes recognize the shards of this journal
 ///     DIR/worked            the total time that coordinators have run with this journal, in milliseconds
-///     DIR/stamp             distinguishes the directory from its copies
+///     DIR/stamp             distinguishes the directory from its copies, together with DIR/live/stamp
 ///     DIR/batches/ID/       one batch: tasks.log, results.log and, after it ends, a log named `ended`
 ///     DIR/pools/ID/         one pool (input items from which tasks are built): items.log, uses.log
 ///     …/ID.removed          a batch or pool whose removal has begun

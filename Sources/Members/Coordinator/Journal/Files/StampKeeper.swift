@@ -1,53 +1,38 @@
 import Loop
 import Synchronization
 
-/// Renews the stamp of a journal that is in use, so that it differs from the stamp of any copy that lacks a change.
-/// Such a copy is then recognized even if it is written back over the existing files. Every call blocks.
+/// Renews the stamp of a journal that is in use once another process has read it. A copy that is written back over the
+/// existing files then puts old content into a newer file, and is recognized.
 final class StampKeeper: Sendable {
-  /// What has happened since the stamp was renewed.
-  private struct State {
-    var wasRead = false
-    var hasJournalChanged = false
-  }
+  let stamp: JournalStamp
 
-  private let stamp: JournalStamp
   /// Nil if the kernel has refused it. The stamp may then have been read at any time.
   private let watch: ReadWatch?
-  private let state = Mutex(State())
+  /// Its lock makes the commits of both lanes wait for a renewal.
+  private let needsRenewal = Mutex(false)
 
   init(_ stamp: JournalStamp, log: Log) {
     self.stamp = stamp
-    do { watch = try ReadWatch(JournalStamp.name, in: stamp.directory) } catch {
+    do throws(FileError) {
+      try Directory.create(stamp.liveDirectory)
+      watch = try ReadWatch(JournalStamp.name, in: stamp.liveDirectory)
+    } catch {
       watch = nil
       log.warning(
         "stamp_unwatched",
         [
-          "cause": error.text, "effect": "each commit also replaces the file stamp, which is slower",
-          "way_out": "raise the sysctls fs.inotify.max_user_instances and max_user_watches, and restart",
+          "cause": error.text, "effect": "each commit also replaces a file, which is slower",
+          "way_out": "check the free space and the limits in `sysctl fs.inotify`, and restart",
         ])
     }
   }
 
-  /// Call this before each change of the journal.
-  func willChange() {
-    state.withLock { state in
-      renewIfRead(&state)
-      state.hasJournalChanged = true
+  /// Call this before each commit and deletion, which a copy would lack. Call it periodically too, for a slow copy that
+  /// reaches the stamp only after the last of them. Blocks.
+  func renewIfRead() {
+    needsRenewal.withLock { needsRenewal in
+      if watch?.poll() ?? true { needsRenewal = true }
+      if needsRenewal { needsRenewal = !stamp.renewLive() }
     }
-  }
-
-  /// Call this periodically, for a slow copy that has read the stamp only after the last change. An idle journal is
-  /// left alone, because `tar` fails if a directory changes while it is archived.
-  func check() { state.withLock { if $0.hasJournalChanged { renewIfRead(&$0) } } }
-
-  /// Renews the stamp in any case, for readers on other hosts, which the watch cannot see. Commits do not wait for it.
-  func renew() {
-    state.withLock { $0.hasJournalChanged = false }
-    stamp.renew()
-  }
-
-  private func renewIfRead(_ state: inout State) {
-    if watch?.poll() ?? true { state.wasRead = true }
-    if state.wasRead, stamp.renew() { state = State() }
   }
 }
