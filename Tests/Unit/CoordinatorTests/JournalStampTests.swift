@@ -6,7 +6,7 @@ import Testing
 @testable import Journals
 
 @Suite struct JournalStampTests {
-  /// What a copy's stamp contains: the birth time of a file that is older than itself.
+  /// The content of a copy's stamp: the birth time of a file that is older than itself.
   private static let foreign = Array("1 0\n".utf8)
 
   private func withJournal(_ body: (TermFile, JournalStamp, _ stampPath: String) throws -> Void) rethrows {

@@ -7,7 +7,7 @@ struct RetryConsent: Sendable {
   private let isGiven: Bool
   /// The arguments of the command that shows what failed.
   private let errorsCommand: String
-  /// What the command calls a failed task.
+  /// The command's term for a failed task.
   private let noun: String
 
   init(_ flags: ScannedFlags, for noun: String, errorsCommand: String) {

@@ -31,7 +31,7 @@ struct RetryRisk {
   }
 }
 
-/// What a failed task's result says about its side effects.
+/// The evidence of side effects in a failed task's result.
 enum EffectEvidence: Sendable {
   /// The task had no effect, or is repeatable (safe to run twice).
   case harmless
