@@ -72,6 +72,33 @@ def test_a_slow_copy_that_reaches_the_stamps_after_the_last_commit_is_recognized
     wait_for_doubt(main, batch)
 
 
+@pytest.mark.parametrize("tool", ["cp -a", "cp -r", "rsync -a --delete", "rsync -a --inplace"])
+@pytest.mark.parametrize("ending", ["still runs", "was purged"])
+def test_a_slow_copy_that_reaches_the_stamps_after_a_crash_repeats_no_order(cluster, tool, ending):
+    main, site = cluster(nodes=0), Site()
+    batch = submit_orders(main, site)
+    subprocess.run("mkdir copy; cp -a data/batches copy", shell=True, check=True)
+    assert finish_on_a_new_node(main, batch)["ok"] == 5
+    if ending == "was purged":
+        command(main, "purge", batch)
+    restart(main, f"rm -f data/batches/*/ended; rsync -a --exclude batches data/ copy; {tool} copy/. data")
+    wait_for_doubt(main, batch)
+    command(main, "resume", batch)
+    assert (finish_on_a_new_node(main, batch)["unknown"], len(site.requests)) == (5, 5)
+
+
+def test_a_copy_that_only_lacks_a_newer_batch_is_recognized_but_its_deletion_is_no_copy(cluster):
+    main, site = cluster(nodes=0), Site()
+    batch = submit_orders(main, site)
+    restart(main, f"rm -r data/batches/{submit_orders(main, site)}")
+    assert "in_doubt" not in status(main, f"/batches/{batch}")
+    # rsync sets no time that is within the same second.
+    subprocess.run("cp -a data/batches copy; touch -r copy -d '-1 second' copy", shell=True, check=True)
+    submit_orders(main, site)
+    restart(main, "rsync -a --delete copy/ data/batches")
+    wait_for_doubt(main, batch)
+
+
 def test_the_stamp_is_renewed_during_a_run_and_at_its_end(cluster):
     stamp = pathlib.Path("data/stamp")
     cluster(nodes=0, coordinator_flags=("--keep", "1s"))

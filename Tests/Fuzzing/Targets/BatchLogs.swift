@@ -12,6 +12,7 @@ func fuzzBatchLogs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   guard let form = bytes.first else { return 0 }
   checkTerm(bytes)
+  checkMarks(bytes)
   var (tasks, results) = halves(Array(bytes.dropFirst()))
   if form & 1 == 0 {
     tasks = framed(tasks)
@@ -40,6 +41,13 @@ private func checkTerm(_ bytes: [UInt8]) {
   require(next.epoch > term.epoch && next.descends(from: term.token), "the next term does not follow")
   require(
     next.previousTerms.count <= JournalTerm.maxPreviousTerms && next.doubt == term.doubt, "the next term's history")
+}
+
+/// Parses the input as the text of the journal's `live/stamp`.
+private func checkMarks(_ bytes: [UInt8]) {
+  let marks = HighWaterMarks(bytes)
+  require(HighWaterMarks(marks.bytes) == marks, "marks read otherwise once written")
+  require(marks.shortfall(of: marks) == nil, "marks fall short of themselves")
 }
 
 /// A search skips records without verifying them. It must still return only intact records, and must miss none in an

@@ -1,7 +1,7 @@
 import Glibc
 
 /// Notices that a process on this host has read a file, with inotify(7). It follows the file's name, so it outlives a
-/// replacement of the file. A process that has opened the file for writing too does not count as a reader.
+/// replacement of the file. Closing a read-only descriptor counts too, because mapping or cloning a file is no read.
 package final class ReadWatch: Sendable {
   private static let bufferBytes = 4 << 10
   private static let headerBytes = MemoryLayout<inotify_event>.size
@@ -12,12 +12,13 @@ package final class ReadWatch: Sendable {
   package init(_ name: String, in directory: String) throws(FileError) {
     descriptor = try FileError.check(inotify_init1(O_NONBLOCK | O_CLOEXEC), "watch \(directory)")
     self.name = name
-    try FileError.check(inotify_add_watch(descriptor, directory, UInt32(IN_CLOSE_NOWRITE)), "watch \(directory)")
+    let events = UInt32(IN_ACCESS | IN_CLOSE_NOWRITE)
+    try FileError.check(inotify_add_watch(descriptor, directory, events), "watch \(directory)")
   }
 
   deinit { close(descriptor) }
 
-  /// Returns whether a reader has closed the file since the previous call. Does not wait.
+  /// Returns whether the file was read since the previous call. Does not wait.
   package func poll() -> Bool {
     withUnsafeTemporaryAllocation(byteCount: Self.bufferBytes, alignment: 1) { buffer in
       var wasRead = false

@@ -18,13 +18,14 @@ package enum CoordinatorRole {
         return try await GroupMember.start(configuration, database, lifecycle)
       }
       let opening = try open(configuration)
+      let keeper = opening.map { StampKeeper($0.directory, log: lifecycle.log) }
       let service = CoordinatorService(
-        try engine(opening, configuration, lifecycle), configuration, lifecycle, directory: opening?.directory,
+        try engine(opening, keeper, lifecycle), configuration, lifecycle, directory: opening?.directory,
         secrets: opening.map {
           SecretFiles(directory: "\($0.directory.path)/secrets", on: lifecycle.loop, log: lifecycle.log)
         })
       do {
-        return try await start(service, opening, configuration, lifecycle)
+        return try await start(service, opening, keeper, configuration, lifecycle)
       } catch {
         await service.close()
         opening?.close()
@@ -44,28 +45,28 @@ package enum CoordinatorRole {
   }
 
   private static func engine(
-    _ opening: JournalOpening?, _ configuration: CoordinatorConfiguration, _ lifecycle: RoleLifecycle
+    _ opening: JournalOpening?, _ keeper: StampKeeper?, _ lifecycle: RoleLifecycle
   ) throws(LoopError) -> any JournalEngine {
     guard let opening else {
       lifecycle.log.warning("batches_in_memory", ["why": "--journal memory: all batches are lost on restart"])
       return try MemoryEngine(on: lifecycle.loop)
     }
-    return try DurableEngine(directory: opening.directory, stamp: opening.stamp, on: lifecycle.loop, log: lifecycle.log)
+    return try DurableEngine(directory: opening.directory, keeper: keeper, on: lifecycle.loop, log: lifecycle.log)
   }
 
   private static func start(
-    _ service: CoordinatorService, _ opening: JournalOpening?, _ configuration: CoordinatorConfiguration,
-    _ lifecycle: RoleLifecycle
+    _ service: CoordinatorService, _ opening: JournalOpening?, _ keeper: StampKeeper?,
+    _ configuration: CoordinatorConfiguration, _ lifecycle: RoleLifecycle
   ) async throws -> RoleLifecycle.Running {
     let http = try await lifecycle.listen { address throws(LoopError) in
       try service.listen(address, names: configuration.cluster.hostNames, securedBy: lifecycle.credentials)
     }
-    if let opening {
-      // Only now, so that the previous release can take over again from a coordinator that could not listen.
-      do throws(JournalOpening.Refusal) { try opening.raiseFormat() } catch {
-        throw StartError(error.text, exitStatus: 1)
+    if let opening, let keeper {
+      let contents = try await offLoop("journal-open", lifecycle) { () throws(JournalOpening.Refusal) in
+        // Only now, so that the previous release can take over again from a coordinator that could not listen.
+        try opening.raiseFormat()
+        return try keeper.start { opening.readBatches() }
       }
-      let contents = try await BlockingCall.run("journal-open", on: lifecycle.loop) { opening.readBatches() }
       service.restore(contents)
     }
     let membership = try await lifecycle.join(http: http, dataDirectory: configuration.dataDirectory)
@@ -90,10 +91,17 @@ package enum CoordinatorRole {
     _ opening: JournalOpening?, _ name: String, _ lifecycle: RoleLifecycle
   ) async throws -> JournalTerm {
     guard let opening else { return .transient(identity: name, now: WallClock.now, token: .random(in: 0 ... .max)) }
-    let term = try await BlockingCall.run("journal-term", on: lifecycle.loop) {
-      Result { () throws(JournalOpening.Refusal) in try opening.beginTerm(as: name) }
+    return try await offLoop("journal-term", lifecycle) { () throws(JournalOpening.Refusal) in
+      try opening.beginTerm(as: name)
     }
-    do throws(JournalOpening.Refusal) { return try term.get() } catch {
+  }
+
+  /// Runs a blocking step of the start on another thread.
+  private static func offLoop<Value: Sendable>(
+    _ name: String, _ lifecycle: RoleLifecycle, _ step: @escaping @Sendable () throws(JournalOpening.Refusal) -> Value
+  ) async throws -> Value {
+    let result = try await BlockingCall.run(name, on: lifecycle.loop) { Result(catching: step) }
+    do throws(JournalOpening.Refusal) { return try result.get() } catch {
       throw StartError(error.text, exitStatus: 1)
     }
   }

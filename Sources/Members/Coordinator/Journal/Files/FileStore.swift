@@ -27,9 +27,9 @@ final class FileStore: JournalStore, @unchecked Sendable {
   /// The batches and pools whose deletion failed. The set is bounded, because each entry still has files on disk.
   private var undeleted: Set<UUIDv7> = []
 
-  init(_ directory: JournalDirectory, stamp: JournalStamp? = nil, on loop: EventLoop, log: Log) throws(LoopError) {
+  init(_ directory: JournalDirectory, keeper: StampKeeper? = nil, on loop: EventLoop, log: Log) throws(LoopError) {
     self.directory = directory
-    keeper = stamp.map { StampKeeper($0, log: log) }
+    self.keeper = keeper
     self.loop = loop
     self.log = log
     quick = try BackgroundThread("journal-quick")
@@ -44,7 +44,7 @@ final class FileStore: JournalStore, @unchecked Sendable {
       guard let self else { return }
       let isFailing = failure != nil
       monitor.run(on: loop) { [directory, keeper] in
-        keeper?.renewIfRead()
+        keeper?.record([])
         return isFailing ? directory.probe() : directory.failure
       } then: { [weak self] found in
         guard let self, monitorTimer != nil else { return }
@@ -60,8 +60,7 @@ final class FileStore: JournalStore, @unchecked Sendable {
   func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalFailure?]) -> Void) {
     let wasFailing = failure != nil
     (lane == .quick ? quick : bulk).run(on: loop) { [directory, keeper] in
-      keeper?.renewIfRead()
-      let failures = directory.write(group)
+      let failures = keeper?.commit(group) { directory.write(group) } ?? directory.write(group)
       // A batch whose write failed is rejected and dropped, which clears its own failure. So probe the disk to learn
       // whether the next write would fail too.
       let shouldProbe = wasFailing || failures.contains { $0 != nil }
@@ -73,17 +72,20 @@ final class FileStore: JournalStore, @unchecked Sendable {
   }
 
   func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {
-    afterWrites({ [directory] in try? directory.truncate(log, at: offset) }, then: then)
+    let truncate: @Sendable () -> Void = { [directory, keeper] in
+      keeper?.willTruncate(log, at: offset)
+      try? directory.truncate(log, at: offset)
+    }
+    afterWrites(truncate, then: then)
   }
 
   func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
     let remove: @Sendable () -> Bool = { [directory, keeper, log] in
-      keeper?.renewIfRead()
       do throws(FileError) {
         // If even the tombstone cannot be written, delete everything. Free space matters more than remembering the
         // batch's idempotency key.
-        if leavesTombstone, (try? directory.deleteLeavingEndedLog(owner)) != nil { return true }
-        try directory.remove(owner)
+        if !leavesTombstone || (try? directory.deleteLeavingEndedLog(owner)) == nil { try directory.remove(owner) }
+        keeper?.record([.deleted(owner)])
         return true
       } catch {
         log.error(
@@ -105,7 +107,7 @@ final class FileStore: JournalStore, @unchecked Sendable {
   func save(uptime: Int64) {
     monitor.run { [directory, keeper] in
       directory.save(uptime: uptime)
-      keeper?.stamp.renew()
+      keeper?.renew()
     }
   }
 
@@ -122,9 +124,9 @@ final class FileStore: JournalStore, @unchecked Sendable {
 }
 
 extension DurableEngine {
-  convenience init(directory: JournalDirectory, stamp: JournalStamp? = nil, on loop: EventLoop, log: Log)
+  convenience init(directory: JournalDirectory, keeper: StampKeeper? = nil, on loop: EventLoop, log: Log)
     throws(LoopError)
   {
-    try self.init(try FileStore(directory, stamp: stamp, on: loop, log: log), on: loop, log: log)
+    try self.init(try FileStore(directory, keeper: keeper, on: loop, log: log), on: loop, log: log)
   }
 }

@@ -35,8 +35,8 @@ extension JournalDirectory {
 
   /// Removes the temporary files left by processes that exited during an atomic write of a metadata file.
   func removeTemporaryFiles() throws(FileError) {
-    let destinations = BackupFormat.metadataNames + [JournalStamp.name]
-    for directory in [path, JournalStamp(directory: path).liveDirectory] {
+    let destinations = BackupFormat.metadataNames + [StampFile.name]
+    for directory in [path, JournalStamp(directory: path).live.directory] {
       for name in try Directory.names(in: directory) {
         // `AtomicFile` names a temporary file after its destination, plus a dot and six characters.
         let parts = name.split(separator: ".", omittingEmptySubsequences: false)

@@ -71,14 +71,13 @@ struct TermFile: Sendable {
     do throws(FileError) { try AtomicFile.write(Array("\(term.text)\n".utf8), to: path).requireDurable() } catch {
       return error.text
     }
-    stamp?.reset()
+    stamp?.discardEvidence()
     return nil
   }
 }
 
 extension JournalOpening {
-  var stamp: JournalStamp { JournalStamp(directory: directory.path) }
-  var termFile: TermFile { TermFile(directory: directory.path, stamp: stamp) }
+  var termFile: TermFile { TermFile(directory: directory.path, stamp: JournalStamp(directory: directory.path)) }
 
   /// Begins the next term of this journal. Blocks.
   func beginTerm(as name: String) throws(Refusal) -> JournalTerm { try termFile.advance(identity: identity(as: name)) }

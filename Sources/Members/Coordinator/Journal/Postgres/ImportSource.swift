@@ -21,7 +21,7 @@ struct ImportSource {
   init(_ opening: JournalOpening, key: JournalKey?, on loop: EventLoop) throws {
     directory = opening.directory
     // Truncates torn writes, as the start of a coordinator does.
-    let contents = opening.readBatches()
+    let contents = try StampKeeper(directory, log: .silent).start { opening.readBatches() }
     if let first = contents.unreadable.first { throw StartError("\(first.path) cannot be read: \(first.reason)") }
     var term = try opening.beginTerm(as: HostName.current ?? "coordinator")
     term.isImported = true
