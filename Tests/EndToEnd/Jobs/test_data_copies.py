@@ -10,6 +10,8 @@ from harness import PROGRAM, TIMEOUT_S, Site, until
 from test_dead_letters import command
 from test_full_store import post, status
 
+USE_UP_INODES = "for n in $(seq 40); do touch disk/ballast$n || break; done"
+
 
 def submit_orders(main, site):
     tasks = [{"task": "http", "args": {"url": f"{site.url}/{number}", "method": "POST"}} for number in range(5)]
@@ -28,6 +30,21 @@ def restart(main, meanwhile):
     main.coordinator.wait()
     subprocess.run(meanwhile, shell=True, check=True)
     main.restart_coordinator()
+
+
+def on_a_small_disk(main, host, processes):
+    """Stops the coordinator, and returns a function that starts one on a disk with few inodes."""
+    main.coordinator.kill()
+    host.shell("mkdir disk; mount -t tmpfs -o size=1g,nr_inodes=40 tmpfs disk")
+    addresses = "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"
+
+    def start():
+        words = [*host.enter, PROGRAM, "coordinator", "--data", "disk/data", "--drain-timeout", "0.01", *addresses]
+        process, line = processes.start(words, stderr=subprocess.DEVNULL)
+        main.url, main.gossip = f"http://{json.loads(line)['http']}", json.loads(line)["gossip"]
+        return process
+
+    return start
 
 
 def wait_for_doubt(main, batch):
@@ -87,16 +104,32 @@ def test_a_slow_copy_that_reaches_the_stamps_after_a_crash_repeats_no_order(clus
     assert (finish_on_a_new_node(main, batch)["unknown"], len(site.requests)) == (5, 5)
 
 
-def test_a_copy_that_only_lacks_a_newer_batch_is_recognized_but_its_deletion_is_no_copy(cluster):
-    main, site = cluster(nodes=0), Site()
-    batch = submit_orders(main, site)
+def test_data_that_lacks_a_retry_is_in_doubt_but_other_batches_may_be_deleted(cluster):
+    main, site = cluster(nodes=0), Site(lambda request: (422, {}))
+    failed = submit_orders(main, site)
+    finish_on_a_new_node(main, failed)
+    batch, retry = submit_orders(main, site), f"/batches/{failed}/retry?new=false"
+    purged = post(main, retry, {})[1]["id"]
+    command(main, "cancel", purged)
+    until(lambda: pathlib.Path("data/batches", purged, "ended").exists())
+    command(main, "purge", purged)
     restart(main, f"rm -r data/batches/{submit_orders(main, site)}")
     assert "in_doubt" not in status(main, f"/batches/{batch}")
-    # rsync sets no time that is within the same second.
-    subprocess.run("cp -a data/batches copy; touch -r copy -d '-1 second' copy", shell=True, check=True)
-    submit_orders(main, site)
-    restart(main, "rsync -a --delete copy/ data/batches")
+    restart(main, f"rm -r data/batches/{post(main, retry, {})[1]['id']}")
     wait_for_doubt(main, batch)
+
+
+def test_nothing_is_sent_while_a_stamp_that_was_copied_cannot_be_replaced(cluster, processes):
+    main, site, host = cluster(nodes=0), Site(), processes.machine()
+    on_a_small_disk(main, host, processes)()
+    batch = submit_orders(main, site)
+    host.shell(f"{USE_UP_INODES}; cat disk/data/live/stamp")
+    main.member("node", "--join", main.gossip)
+    until(lambda: main.call("/readyz")[0] == 503 and "full" in main.call("/readyz")[1])
+    assert not site.requests
+    host.shell("rm disk/ballast*")
+    until(lambda: status(main, f"/batches/{batch}")["state"] == "done")
+    assert (status(main, f"/batches/{batch}")["ok"], len(site.requests)) == (5, 5)
 
 
 def test_the_stamp_is_renewed_during_a_run_and_at_its_end(cluster):
@@ -132,22 +165,13 @@ def test_data_that_was_renamed_or_has_no_stamp_is_not_in_doubt(cluster, move):
 
 def test_twenty_restarts_leave_nothing_in_doubt(cluster, processes):
     main, site, host = cluster(nodes=0), Site(), processes.machine()
-    main.coordinator.kill()
-    host.shell("mkdir disk; mount -t tmpfs -o size=1g,nr_inodes=40 tmpfs disk")
-    addresses = "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"
-
-    def start():
-        words = [*host.enter, PROGRAM, "coordinator", "--data", "disk/data", "--drain-timeout", "0.01", *addresses]
-        process, line = processes.start(words, stderr=subprocess.DEVNULL)
-        main.url, main.gossip = f"http://{json.loads(line)['http']}", json.loads(line)["gossip"]
-        return process
-
+    start = on_a_small_disk(main, host, processes)
     coordinator, stamps = start(), set()
     batch = submit_orders(main, site)
     for number in range(20):
         coordinator.send_signal(signal.SIGKILL if number % 2 else signal.SIGTERM)
         coordinator.wait(TIMEOUT_S)
-        host.shell("for n in $(seq 40); do touch disk/ballast$n || break; done" if number == 9 else "rm -f disk/ball*")
+        host.shell(USE_UP_INODES if number == 9 else "rm -f disk/ball*")
         coordinator = start()
         stamps.add(host.shell("cat disk/data/stamp"))
         assert "in_doubt" not in status(main, f"/batches/{batch}")

@@ -14,9 +14,10 @@ import Testing
   }
 
   /// Batch 1 has ended, 2 runs, and 3 is deleted. Pool 4 is in use.
-  private static let history = [
-    length(1, .tasks, 10), length(1, .ended, 5), length(2, .tasks, 10), length(2, .results, 20), length(3, .tasks, 10),
-    .deleted(id(3)), length(4, .items, 10), length(4, .uses, 20), .batchesModified(100),
+  private static let history: [HighWaterMarks.Mark] = [
+    .horizon(id(0)), length(1, .tasks, 10), length(1, .ended, 5), length(2, .tasks, 10), length(2, .results, 20),
+    length(3, .tasks, 10),
+    .deleted(id(3)), length(4, .items, 10), length(4, .uses, 20), .indispensable(id(1), true),
   ]
 
   @Test(
@@ -33,12 +34,12 @@ import Testing
       ([length(3, .tasks, 10)], true),
       ([length(4, .items, 10), length(4, .uses, 19)], true),
       ([length(5, .tasks, 1)], false),
-      ([.batchesModified(99)], true),
+      ([.indispensable(id(1), false)], true),
       ([], false),
     ])
   func shortfall(found: [HighWaterMarks.Mark], isShort: Bool) {
     var stored = Self.marks(Self.history)
-    let found = Self.marks([.batchesModified(100)] + found)
+    let found = Self.marks([.indispensable(Self.id(1), true)] + found)
     #expect((stored.shortfall(of: found) != nil) == isShort)
     stored.compact()
     #expect((HighWaterMarks(stored.bytes).shortfall(of: found) != nil) == isShort)
@@ -53,7 +54,7 @@ import Testing
     }
   }
 
-  @Test("only a truncation and a new batch below the horizon need a sync")
+  @Test("only a change that lets the files fall short needs a sync")
   func changes() {
     var marks = Self.marks([.horizon(Self.id(5))])
     let steps = [
@@ -62,12 +63,17 @@ import Testing
     ]
     #expect(
       steps.map { marks.apply($0) } == [.unchanged, .raised, .lowered, .lowered, .raised, .unchanged, .unchanged])
+    let kinds = [true, true, false, false].map { marks.apply(.indispensable(Self.id(6), $0)) }
+    #expect(kinds == [.raised, .unchanged, .lowered, .unchanged])
   }
 
-  @Test("ended batches take no space")
+  @Test("a compaction bounds the marks, and invents no horizon")
   func bounded() {
-    var marks = Self.marks((1...1_000).flatMap { [Self.length($0, .tasks, 10), Self.length($0, .ended, 5)] })
+    var marks = Self.marks((2...1_000).flatMap { [Self.length($0, .tasks, 10), Self.length($0, .ended, 5)] })
     marks.compact()
-    #expect(marks.bytes.count < 100)
+    #expect(marks.bytes.isEmpty && marks.shortfall(of: Self.marks([Self.length(1, .tasks, 10)])) == nil)
+    marks = HighWaterMarks(indispensable: Set((1...2_000).map(Self.id)))
+    marks.compact()
+    #expect(marks.indispensable == Set((1_001...2_000).map(Self.id)))
   }
 }

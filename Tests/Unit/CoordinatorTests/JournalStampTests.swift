@@ -27,7 +27,7 @@ import Testing
 
     func commit(_ count: Int, to log: LogID, at offset: Int = 0, _ keeper: StampKeeper) {
       let group = [JournalWrite(log: log, offset: offset, parts: [ArraySlice(repeating: 1, count: count)])]
-      #expect(keeper.commit(group) { directory.write(group) } == [nil])
+      #expect(keeper.commit(group, indispensable: [log.owner]) == [nil])
     }
   }
 
@@ -154,15 +154,46 @@ import Testing
     }
   }
 
-  @Test("a batch with an old ID is no evidence if a crash follows its first write")
+  @Test("a batch with an old ID is listed before its first write, so that a crash after it is no evidence")
   func oldID() throws {
     try withData { data in
       let log = LogID(UUIDv7(at: Timestamp(milliseconds: 1), random: 0, 0), .tasks)
-      let group = [JournalWrite(log: log, offset: 0, parts: [[1]])]
-      _ = try data.start().keeper.commit(group) {
-        defer { #expect((try? data.start())?.term.isRestored == false) }
-        return data.directory.write(group)
-      }
+      data.commit(1, to: log, try data.start().keeper)
+      let lines = File.text(at: data.stamp.live.path).split(separator: "\n").filter { $0.hasPrefix("tasks") }
+      #expect(lines == ["tasks \(log.owner.text) 0", "tasks \(log.owner.text) 1"])
+    }
+  }
+
+  @Test("a missing batch is evidence while it is indispensable, also after a restart", arguments: [true, false])
+  func missing(isIndispensable: Bool) throws {
+    try withData { data in
+      data.commit(10, to: data.log, try data.start().keeper)
+      try data.start().keeper.record(isIndispensable ? [] : [.indispensable(data.log.owner, false)])
+      try data.directory.remove(data.log.owner)
+      #expect(try data.start().term.isRestored == isIndispensable)
+    }
+  }
+
+  @Test("a start that cannot list the journal leaves no evidence")
+  func unlisted() throws {
+    try withData { data in
+      data.commit(10, to: data.log, try data.start().keeper)
+      try AtomicFile.write([], to: data.directory.pools)
+      try #require((try? data.directory.owners) == nil)
+      #expect(try !data.start().term.isRestored)
+      try Directory.removeFile(data.directory.pools)
+      #expect(try !data.start().term.isRestored)
+    }
+  }
+
+  @Test("a stamp that was deleted is renewed too")
+  func deleted() throws {
+    try withData { data in
+      let keeper = try data.start().keeper
+      keeper.record([])
+      try Directory.removeFile(data.stamp.main.path)
+      keeper.renew()
+      #expect(try data.stamp.main.isCopy == false)
     }
   }
 

@@ -7,9 +7,9 @@ package import Clockwork
 package struct HighWaterMarks: Sendable, Equatable {
   package enum Mark: Sendable, Equatable {
     case length(LogID, Int)
-    /// The modification time of the directory of batches, in milliseconds. Tools that delete the batches which a copy
-    /// lacks set it back, whereas an operator who deletes a batch does not.
-    case batchesModified(Int)
+    /// Whether a batch is **indispensable**: its existence is the only record that something was done, such as the run
+    /// of a schedule's tick, or a retry. Any other batch may be missing, since an operator may have deleted it.
+    case indispensable(UUIDv7, Bool)
     /// Each batch or pool up to this ID that has no lengths has ended or is deleted.
     case horizon(UUIDv7)
 
@@ -17,26 +17,33 @@ package struct HighWaterMarks: Sendable, Equatable {
     package static func deleted(_ owner: UUIDv7) -> Mark { .length(LogID(owner, .ended), .max) }
   }
 
-  package enum Change: Sendable, Comparable { case unchanged, raised, lowered }
+  package enum Change: Sendable { case unchanged, raised, lowered }
 
-  package private(set) var batchesModified = 0
+  /// A copy that lacks an older one lacks the newer ones too.
+  private static let maxIndispensable = 1_000
+
+  package private(set) var indispensable: Set<UUIDv7>
   private var lengths: [UUIDv7: [LogID.Kind: Int]] = [:]
+  /// Nil if there may be unfinished batches without lengths.
   private var horizon: UUIDv7?
 
-  package init() {}
+  package init(horizon: UUIDv7? = nil, indispensable: Set<UUIDv7> = []) {
+    self.horizon = horizon
+    self.indispensable = indispensable
+  }
 
   @discardableResult
   package mutating func apply(_ mark: Mark) -> Change {
-    func change(from old: Int, to new: Int) -> Change { new == old ? .unchanged : new > old ? .raised : .lowered }
     switch mark {
     case .length(let log, let length):
       let hadEnded = isBelowHorizon(log.owner)
       if hadEnded, log.kind == .ended, length > 0 { return .unchanged }
-      let old = lengths[log.owner, default: [:]].updateValue(length, forKey: log.kind)
-      return hadEnded ? .lowered : change(from: old ?? 0, to: length)
-    case .batchesModified(let time):
-      defer { batchesModified = time }
-      return change(from: batchesModified, to: time)
+      let old = lengths[log.owner, default: [:]].updateValue(length, forKey: log.kind) ?? 0
+      return hadEnded || length < old ? .lowered : length > old ? .raised : .unchanged
+    case .indispensable(let batch, true):
+      return indispensable.insert(batch).inserted ? .raised : .unchanged
+    case .indispensable(let batch, false):
+      return indispensable.remove(batch) == nil ? .unchanged : .lowered
     case .horizon(let owner):
       if let horizon, owner <= horizon { return .unchanged }
       horizon = owner
@@ -44,11 +51,13 @@ package struct HighWaterMarks: Sendable, Equatable {
     }
   }
 
-  /// Replaces the lengths of ended batches by the horizon, so that only the unfinished ones take space.
+  /// Replaces the lengths of ended batches by the horizon, so that only the unfinished ones take space. The result
+  /// must replace the stored marks as a whole.
   package mutating func compact() {
+    indispensable = Set(indispensable.sorted().suffix(Self.maxIndispensable))
     for (owner, logs) in lengths where logs[.ended, default: 0] > 0 {
       lengths[owner] = nil
-      apply(.horizon(owner))
+      horizon = horizon.map { max($0, owner) }
     }
   }
 
@@ -61,7 +70,7 @@ package struct HighWaterMarks: Sendable, Equatable {
         return "the logs of \(owner.text) lack committed records"
       }
     }
-    return found.batchesModified < batchesModified ? "the directory of batches is older than it was" : nil
+    return indispensable.subtracting(found.indispensable).max().map { "batch \($0.text) is missing" }
   }
 
   private func isBelowHorizon(_ owner: UUIDv7) -> Bool { lengths[owner] == nil && horizon.map { owner <= $0 } == true }
@@ -71,6 +80,7 @@ package struct HighWaterMarks: Sendable, Equatable {
 extension HighWaterMarks {
   /// Reads up to the first line that is invalid or incomplete, as after a power failure.
   package init(_ bytes: some Collection<UInt8>) {
+    self.init()
     for line in bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).dropLast() {
       guard let mark = Mark(String(decoding: line, as: UTF8.self)) else { return }
       apply(mark)
@@ -79,7 +89,8 @@ extension HighWaterMarks {
 
   package var bytes: [UInt8] {
     let logs = lengths.flatMap { owner, logs in logs.map { Mark.length(LogID(owner, $0.key), $0.value) } }
-    return (logs + [.batchesModified(batchesModified)] + (horizon.map { [.horizon($0)] } ?? [])).flatMap(\.line.utf8)
+    let batches = indispensable.map { Mark.indispensable($0, true) }
+    return (logs + batches + (horizon.map { [.horizon($0)] } ?? [])).flatMap(\.line.utf8)
   }
 }
 
@@ -87,20 +98,19 @@ extension HighWaterMarks.Mark {
   package var line: String {
     switch self {
     case .length(let log, let length): "\(log.kind.rawValue) \(log.owner.text) \(length)\n"
-    case .batchesModified(let time): "batches \(time)\n"
+    case .indispensable(let batch, let isSet): "indispensable \(batch.text) \(isSet)\n"
     case .horizon(let owner): "horizon \(owner.text)\n"
     }
   }
 
   fileprivate init?(_ line: String) {
     let words = line.split(separator: " ").map(String.init)
-    if words.count == 3, let kind = LogID.Kind(rawValue: words[0]), let owner = UUIDv7(words[1]),
-      let length = Int(words[2])
-    {
+    guard words.count > 1, let owner = UUIDv7(words[1]) else { return nil }
+    if words.count == 3, let kind = LogID.Kind(rawValue: words[0]), let length = Int(words[2]) {
       self = .length(LogID(owner, kind), length)
-    } else if words.count == 2, words[0] == "batches", let time = Int(words[1]) {
-      self = .batchesModified(time)
-    } else if words.count == 2, words[0] == "horizon", let owner = UUIDv7(words[1]) {
+    } else if words.count == 3, words[0] == "indispensable", let isSet = Bool(words[2]) {
+      self = .indispensable(owner, isSet)
+    } else if words.count == 2, words[0] == "horizon" {
       self = .horizon(owner)
     } else {
       return nil

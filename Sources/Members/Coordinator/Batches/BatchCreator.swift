@@ -48,6 +48,9 @@ final class BatchCreator {
       }
       completion(.success(batch))
     }
+    if IdempotencyKey(manifest)?.run != nil || !RetryRecord(manifest).sources.isEmpty {
+      journal.engine.markAsIndispensable(draft.id)
+    }
     let tasks = draft.journal.takeDraft()
     let table = draft.takeTable(isOpen: manifest.isOpen)
     journal.writer.feed(.submit(JournalMachine.Submission(manifest, tasks, table, change: draft.change), request))

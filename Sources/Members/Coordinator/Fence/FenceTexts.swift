@@ -86,8 +86,8 @@ extension BatchDoubt {
   /// - Parameter resume: the command that resumes the batch or its queue.
   private static func choices(resume: String, cancel: String?, _ cause: Cause) -> String {
     let moved =
-      ". If no coordinator has run on the original or on another copy since, as when the data was only moved to "
-      + "another disk, `\(resume) --resend` repeats nothing"
+      ". If the whole directory was only moved, as to another disk, and no coordinator has run on the original or on "
+      + "another copy since, `\(resume) --resend` repeats nothing"
     return "`\(resume)` ends its unfinished non-repeatable tasks as unknown and runs the others; with --resend it "
       + "sends them all, perhaps a second time" + (cancel.map { "; and `\($0)` sends none" } ?? "")
       + (cause == .restored ? moved : "")

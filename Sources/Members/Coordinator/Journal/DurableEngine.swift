@@ -310,6 +310,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   func hasFailedToDrop(_ batch: UUIDv7) -> Bool { store.hasFailedToDrop(batch) }
 
+  func markAsIndispensable(_ batch: UUIDv7) { store.markAsIndispensable(batch) }
+
   // MARK: Reading
 
   /// Frees the in-memory state of a batch's logs, which stay on disk.

@@ -66,6 +66,8 @@ protocol JournalEngine: AnyObject {
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]?
   /// Reads the manifest and outcome of a batch whose logs were released. `then` receives nil if the read fails.
   func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void)
+  /// Makes a later process take data that lacks this new batch for a copy. Call this before the batch is committed.
+  func markAsIndispensable(_ batch: UUIDv7)
   /// Saves the total time in milliseconds that coordinators have been running on this journal.
   func save(uptime: Int64)
   /// Lets the log use the disk's reserve, until `revokeReserve` has been called as often or the log is deleted.
@@ -96,6 +98,7 @@ extension JournalEngine {
 extension JournalEngine {
   var commitTimes: DurationHistogram { DurationHistogram() }
   func hasFailedToDrop(_ batch: UUIDv7) -> Bool { false }
+  func markAsIndispensable(_ batch: UUIDv7) {}
   func grantReserve(to log: LogID) {}
   func revokeReserve(from log: LogID) {}
   func measureFreeBytes(_ then: @escaping (Int?) -> Void) { then(nil) }

@@ -29,6 +29,8 @@ protocol JournalStore: AnyObject {
   func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void)
   /// Whether a completed `drop` failed to delete the logs, so that the next start will find them.
   func hasFailedToDrop(_ owner: UUIDv7) -> Bool
+  /// See `JournalEngine.markAsIndispensable`.
+  func markAsIndispensable(_ batch: UUIDv7)
   /// Saves the total time in milliseconds that coordinators have been running on this journal.
   func save(uptime: Int64)
   /// Calls `then` when all earlier requests have ended.
@@ -37,6 +39,7 @@ protocol JournalStore: AnyObject {
 
 extension JournalStore {
   func hasFailedToDrop(_ owner: UUIDv7) -> Bool { false }
+  func markAsIndispensable(_ batch: UUIDv7) {}
 }
 
 /// An independent commit queue. Logs with large writes use the `bulk` lane, so that the few bytes of a small batch do

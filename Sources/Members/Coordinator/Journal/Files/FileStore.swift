@@ -26,6 +26,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
   private var monitorTimer: LoopTimer?
   /// The batches and pools whose deletion failed. The set is bounded, because each entry still has files on disk.
   private var undeleted: Set<UUIDv7> = []
+  /// The new batches that become indispensable with their next write.
+  private var indispensable: Set<UUIDv7> = []
 
   init(_ directory: JournalDirectory, keeper: StampKeeper? = nil, on loop: EventLoop, log: Log) throws(LoopError) {
     self.directory = directory
@@ -59,14 +61,16 @@ final class FileStore: JournalStore, @unchecked Sendable {
 
   func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalFailure?]) -> Void) {
     let wasFailing = failure != nil
+    let indispensable = indispensable.intersection(group.lazy.map(\.log.owner))
     (lane == .quick ? quick : bulk).run(on: loop) { [directory, keeper] in
-      let failures = keeper?.commit(group) { directory.write(group) } ?? directory.write(group)
+      let failures = keeper?.commit(group, indispensable: indispensable) ?? directory.write(group)
       // A batch whose write failed is rejected and dropped, which clears its own failure. So probe the disk to learn
       // whether the next write would fail too.
       let shouldProbe = wasFailing || failures.contains { $0 != nil }
       return (failures: failures, didProbe: shouldProbe, lasting: shouldProbe ? directory.probe() : nil)
     } then: { [weak self] outcome in
       if outcome.didProbe { self?.failure = outcome.lasting }
+      if outcome.failures.allSatisfy({ $0 == nil }) { self?.indispensable.subtract(indispensable) }
       then(outcome.failures)
     }
   }
@@ -80,11 +84,15 @@ final class FileStore: JournalStore, @unchecked Sendable {
   }
 
   func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
+    indispensable.remove(owner)
     let remove: @Sendable () -> Bool = { [directory, keeper, log] in
       do throws(FileError) {
         // If even the tombstone cannot be written, delete everything. Free space matters more than remembering the
         // batch's idempotency key.
-        if !leavesTombstone || (try? directory.deleteLeavingEndedLog(owner)) == nil { try directory.remove(owner) }
+        if !leavesTombstone || (try? directory.deleteLeavingEndedLog(owner)) == nil {
+          keeper?.record([.indispensable(owner, false)])
+          try directory.remove(owner)
+        }
         keeper?.record([.deleted(owner)])
         return true
       } catch {
@@ -103,6 +111,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
   }
 
   func hasFailedToDrop(_ owner: UUIDv7) -> Bool { undeleted.contains(owner) }
+
+  func markAsIndispensable(_ batch: UUIDv7) { indispensable.insert(batch) }
 
   func save(uptime: Int64) {
     monitor.run { [directory, keeper] in

@@ -1,4 +1,3 @@
-import Batch
 import Loop
 
 /// The files by which a journal directory recognizes that it is a copy, and so may lack what its original has done
@@ -25,15 +24,10 @@ struct JournalStamp: Sendable {
     }
   }
 
-  /// Makes the directory count as a copy if its logs fall short of the stored marks. Otherwise erases those, because
-  /// recovery may shorten the logs.
-  ///
-  /// - Returns: a description of the shortfall, if any.
-  func checkMarks(against found: @autoclosure () -> HighWaterMarks) throws(FileError) -> String? {
-    guard try main.isCopy == false, try live.isCopy == false, let body = try live.openBody() else { return nil }
-    let shortfall = HighWaterMarks(try body.read()).shortfall(of: found())
-    if shortfall == nil { try? body.erase() } else { try body.invalidate() }
-    return shortfall
+  /// The body of `live/stamp`, or nil unless both files were written for this directory.
+  func openMarks() throws(FileError) -> StampFile.Body? {
+    guard try main.isCopy == false, try live.isCopy == false else { return nil }
+    return try live.openBody()
   }
 
   /// Makes the directory an original again. Call this once the doubt is durable elsewhere.

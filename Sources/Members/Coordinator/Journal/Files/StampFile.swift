@@ -16,7 +16,7 @@ struct StampFile: Sendable {
 
     private let file: File
     private let start: Int
-    private(set) var byteCount: Int
+    private var byteCount: Int
 
     fileprivate init(_ file: File) throws(FileError) {
       self.file = file
@@ -33,8 +33,9 @@ struct StampFile: Sendable {
     }
 
     /// Works on a full disk too.
-    func erase() throws(FileError) {
+    mutating func erase() throws(FileError) {
       try file.truncate(to: start)
+      byteCount = 0
       try file.sync(.data)
     }
 

@@ -11,12 +11,21 @@ final class StampKeeper: Sendable {
 
   private struct State {
     var marks: HighWaterMarks
-    /// Nil while `live/stamp` cannot be written, or is evidence of a copy.
+    /// Nil if the directory is a copy, or if `live/stamp` cannot be written.
     var body: StampFile.Body?
-    var compactedBytes = 0
+    var appendedBytes = 0
+    var needsReplacement = true
 
-    /// Marks that cannot be lowered any more would cause false doubt.
-    mutating func abandonBody() { try? body.take()?.erase() }
+    mutating func append(_ bytes: [UInt8], isDurable: Bool) {
+      appendedBytes += bytes.count
+      if appendedBytes > maxAppendedBytes { needsReplacement = true }
+      do { try body?.append(bytes, isDurable: isDurable) } catch {
+        // Marks that cannot be lowered any more would cause false doubt.
+        try? body?.erase()
+        body = nil
+        needsReplacement = true
+      }
+    }
   }
 
   private let directory: JournalDirectory
@@ -24,7 +33,7 @@ final class StampKeeper: Sendable {
   private let log: Log
   /// Nil if the kernel has refused it. The stamp may then have been read at any time.
   private let watch: ReadWatch?
-  /// Nil until the journal is recovered. Its lock makes the commits of both lanes wait for a renewal.
+  /// Nil until the journal is recovered. Its lock makes the commits of both lanes wait for a replacement.
   private let state = Mutex<State?>(nil)
 
   init(_ directory: JournalDirectory, log: Log) {
@@ -45,39 +54,52 @@ final class StampKeeper: Sendable {
     }
   }
 
-  /// Checks the logs against the stamp, lets `recover` repair them, and starts to keep the stamp.
+  /// Checks the logs against the stored marks, lets `recover` repair them, and starts to keep the stamp.
   func start<Recovered>(_ recover: () -> Recovered) throws(JournalOpening.Refusal) -> Recovered {
-    let shortfall: String?
-    do { shortfall = try stamp.checkMarks(against: measureMarks()) } catch { throw .init(text: error.text) }
-    if let shortfall {
-      log.warning("journal_rolled_back", ["cause": shortfall, "effect": "the data counts as a restored backup"])
+    var body: StampFile.Body?
+    var stored = HighWaterMarks()
+    do throws(FileError) {
+      body = try stamp.openMarks()
+      if let body { stored = HighWaterMarks(try body.read()) }
+      if let shortfall = stored.shortfall(of: measureMarks(after: stored)) {
+        log.warning("journal_rolled_back", ["cause": shortfall, "effect": "the data counts as a restored backup"])
+        try body?.invalidate()
+      }
+    } catch {
+      throw JournalOpening.Refusal(text: error.text)
     }
+    // Recovery may shorten the logs.
+    try? body?.erase()
     let recovered = recover()
-    var marks = measureMarks()
-    // Recovery may have removed directories without a sync.
-    if (try? Directory(directory.batches).sync()) == nil { marks.apply(.batchesModified(0)) }
-    state.withLock { $0 = State(marks: marks) }
-    record([])
+    var initial = State(marks: measureMarks(after: stored), body: body)
+    // In place first, because a full disk prevents a replacement.
+    initial.append(initial.marks.bytes, isDurable: false)
+    state.withLock { $0 = initial }
     renew()
     return recovered
   }
 
   /// Replaces `stamp`. If the disk is full, the old file stays, which only makes it older.
   func renew() {
-    if state.withLock({ $0 != nil }), (try? stamp.main.isCopy) == false { _ = try? stamp.main.replace() }
+    record([])
+    // A new `stamp` would turn the `live/stamp` of moved data into evidence.
+    guard state.withLock({ $0?.body != nil }), (try? stamp.main.isCopy) != true else { return }
+    _ = try? stamp.main.replace()
   }
 
-  /// Performs a commit. None of its writes may take effect before this returns.
-  func commit(_ group: [JournalWrite], _ write: () -> [JournalFailure?]) -> [JournalFailure?] {
+  /// Performs a commit. While the stamp cannot account for it, only the writes that lead to deletions succeed.
+  ///
+  /// - Parameter indispensable: the batches of the group that become indispensable with their write.
+  func commit(_ group: [JournalWrite], indispensable: Set<UUIDv7> = []) -> [JournalFailure?] {
     // A new batch can have an ID below the horizon, and must not be mistaken for an ended one after a crash.
     let firstWrites = group.filter { $0.offset == 0 }
     if !firstWrites.isEmpty { record(firstWrites.map { .length($0.log, 0) }) }
-    let failures = write()
+    let failures = directory.write(group)
     let written = zip(group, failures).filter { $1 == nil }.map(\.0)
-    record(
-      written.map { .length($0.log, $0.offset + $0.byteCount) },
-      areBatchesSynced: written.contains { $0.offset == 0 && $0.log.kind == .tasks })
-    return failures
+    let stampFailure = record(
+      written.map { .length($0.log, $0.offset + $0.byteCount) }
+        + written.map(\.log.owner).filter(indispensable.contains).map { .indispensable($0, true) })
+    return zip(group, failures).map { $1 ?? ($0.mayUseReserve ? nil : stampFailure) }
   }
 
   func willTruncate(_ log: LogID, at offset: Int) {
@@ -88,50 +110,48 @@ final class StampKeeper: Sendable {
   /// Stores the marks, and replaces `live/stamp` if another process has read it. Call this periodically too, so that a
   /// copy is recognized even if no commit follows it.
   ///
-  /// - Parameter areBatchesSynced: whether the modification time of the directory of batches is durable.
-  func record(_ marks: [HighWaterMarks.Mark], areBatchesSynced: Bool = false) {
+  /// - Returns: why a replacement that is due has failed.
+  @discardableResult
+  func record(_ marks: [HighWaterMarks.Mark]) -> JournalFailure? {
     state.withLock { optional in
-      guard var state = optional.take() else { return }
-      var marks = marks
-      // The time goes back together with the wall clock.
-      if let time = batchesModified, areBatchesSynced || time < state.marks.batchesModified {
-        marks.append(.batchesModified(time))
-      }
-      let changes = marks.map { (line: $0.line, change: state.marks.apply($0)) }.filter { $0.change != .unchanged }
-      do throws(FileError) {
-        try state.body?.append(changes.flatMap(\.line.utf8), isDurable: changes.contains { $0.change == .lowered })
-      } catch {
-        state.abandonBody()
-      }
+      guard var state = optional.take() else { return nil }
+      defer { optional = state }
+      let changes = marks.map { (mark: $0, kind: state.marks.apply($0)) }.filter { $0.kind != .unchanged }
+      state.append(changes.flatMap(\.mark.line.utf8), isDurable: changes.contains { $0.kind == .lowered })
       // Only after the append, so that each reader either gets the marks or is noticed.
-      let wasRead = watch?.poll() ?? true
-      if wasRead || state.body?.byteCount ?? .max > state.compactedBytes + Self.maxAppendedBytes { replaceLive(&state) }
-      optional = state
+      if watch?.poll() ?? true { state.needsReplacement = true }
+      do throws(FileError) { if state.needsReplacement { try replaceLive(&state) } } catch {
+        return error.journalFailure
+      }
+      return nil
     }
   }
 
-  private func replaceLive(_ state: inout State) {
-    state.marks.compact()
-    guard (try? stamp.isCopy) == false else { return state.abandonBody() }
+  private func replaceLive(_ state: inout State) throws(FileError) {
+    guard try !stamp.isCopy else {
+      state.body = nil
+      return state.marks.compact()
+    }
     // That check was a read too.
     _ = watch?.poll()
-    guard let body = try? stamp.live.replace(body: state.marks.bytes) else { return state.abandonBody() }
-    state.body = body
-    state.compactedBytes = body.byteCount
-    // Only now, because a new `stamp` would turn the `live/stamp` of moved data into evidence.
-    if (try? stamp.main.isCopy) == nil { _ = try? stamp.main.replace() }
+    var marks = state.marks
+    marks.compact()
+    state.body = try stamp.live.replace(body: marks.bytes)
+    state.marks = marks
+    state.appendedBytes = 0
+    state.needsReplacement = false
+    if try stamp.main.isCopy == nil { _ = try? stamp.main.replace() }
   }
-
-  private var batchesModified: Int? { (try? FileStatus(at: directory.batches)).map { Int($0.modified.inMilliseconds) } }
 
   /// A log that cannot be examined counts as empty.
   private func length(of log: LogID) -> Int { (try? directory.byteCount(of: log)) ?? 0 }
 
-  private func measureMarks() -> HighWaterMarks {
-    var marks = HighWaterMarks()
-    marks.apply(.horizon(UUIDv7(at: WallClock.now, random: 0, 0)))
-    marks.apply(.batchesModified(batchesModified ?? 0))
-    for owner in (try? directory.owners) ?? [] {
+  private func measureMarks(after stored: HighWaterMarks) -> HighWaterMarks {
+    // Without a listing, no batch is known to have ended or to be missing.
+    guard let owners = try? directory.owners else { return HighWaterMarks(indispensable: stored.indispensable) }
+    var marks = HighWaterMarks(
+      horizon: UUIDv7(at: WallClock.now, random: 0, 0), indispensable: stored.indispensable.intersection(owners))
+    for owner in owners {
       guard length(of: LogID(owner, .ended)) == 0 else {
         marks.apply(.horizon(owner))
         continue
