@@ -186,6 +186,17 @@ import Testing
     }
   }
 
+  @Test("a torn end is no evidence, and hides none")
+  func tornEnd() throws {
+    try withData { data in
+      data.commit(10, to: data.log, try data.start().keeper)
+      try AtomicFile.write([1, 2, 3], to: data.directory.path(of: LogID(data.log.owner, .ended)))
+      #expect(try !data.start().term.isRestored && !data.start().term.isRestored)
+      try data.directory.truncate(data.log, at: 9)
+      #expect(try data.start().term.isRestored)
+    }
+  }
+
   @Test("a stamp that was deleted is renewed too")
   func deleted() throws {
     try withData { data in

@@ -8,7 +8,7 @@ package struct HighWaterMarks: Sendable, Equatable {
   package enum Mark: Sendable, Equatable {
     case length(LogID, Int)
     /// Whether a batch is **indispensable**: its existence is the only record that something was done, such as the run
-    /// of a schedule's tick, or a retry. Any other batch may be missing, since an operator may have deleted it.
+    /// of a schedule's tick, or a retry. The absence of any other batch is no evidence: an operator can delete it.
     case indispensable(UUIDv7, Bool)
     /// Each batch or pool up to this ID that has no lengths has ended or is deleted.
     case horizon(UUIDv7)

@@ -58,10 +58,11 @@ final class StampKeeper: Sendable {
   func start<Recovered>(_ recover: () -> Recovered) throws(JournalOpening.Refusal) -> Recovered {
     var body: StampFile.Body?
     var stored = HighWaterMarks()
+    let ended = Set(((try? directory.owners) ?? []).filter(hasEnded))
     do throws(FileError) {
       body = try stamp.openMarks()
       if let body { stored = HighWaterMarks(try body.read()) }
-      if let shortfall = stored.shortfall(of: measureMarks(after: stored)) {
+      if let shortfall = stored.shortfall(of: measureMarks(after: stored, ended: ended)) {
         log.warning("journal_rolled_back", ["cause": shortfall, "effect": "the data counts as a restored backup"])
         try body?.invalidate()
       }
@@ -71,7 +72,7 @@ final class StampKeeper: Sendable {
     // Recovery may shorten the logs.
     try? body?.erase()
     let recovered = recover()
-    var initial = State(marks: measureMarks(after: stored), body: body)
+    var initial = State(marks: measureMarks(after: stored, ended: ended), body: body)
     // In place first, because a full disk prevents a replacement.
     initial.append(initial.marks.bytes, isDurable: false)
     state.withLock { $0 = initial }
@@ -146,17 +147,35 @@ final class StampKeeper: Sendable {
   /// A log that cannot be examined counts as empty.
   private func length(of log: LogID) -> Int { (try? directory.byteCount(of: log)) ?? 0 }
 
-  private func measureMarks(after stored: HighWaterMarks) -> HighWaterMarks {
+  /// Recovery resumes a batch whose `ended` log has no intact record, as in a copy that was made during its write.
+  private func hasEnded(_ batch: UUIDv7) -> Bool {
+    let log = LogID(batch, .ended)
+    var hasRecord = false
+    do {
+      _ = try directory.scan(log) { _, _ in
+        hasRecord = true
+        return true
+      }
+    } catch {
+      // Recovery does not resume a batch that it cannot read.
+      return length(of: log) > 0
+    }
+    return hasRecord
+  }
+
+  private func measureMarks(after stored: HighWaterMarks, ended: Set<UUIDv7>) -> HighWaterMarks {
     // Without a listing, no batch is known to have ended or to be missing.
     guard let owners = try? directory.owners else { return HighWaterMarks(indispensable: stored.indispensable) }
     var marks = HighWaterMarks(
       horizon: UUIDv7(at: WallClock.now, random: 0, 0), indispensable: stored.indispensable.intersection(owners))
     for owner in owners {
-      guard length(of: LogID(owner, .ended)) == 0 else {
+      guard !ended.contains(owner) else {
         marks.apply(.horizon(owner))
         continue
       }
-      for log in LogID.Kind.allCases.map({ LogID(owner, $0) }) { marks.apply(.length(log, length(of: log))) }
+      for log in LogID.Kind.allCases.map({ LogID(owner, $0) }) where log.kind != .ended {
+        marks.apply(.length(log, length(of: log)))
+      }
     }
     return marks
   }
