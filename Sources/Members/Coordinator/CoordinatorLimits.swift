@@ -33,8 +33,8 @@ enum CoordinatorLimits {
   /// The overhead that `maxAdditionBytes` and `maxBufferedAdditionBytes` count for each task or item, in addition to
   /// its own size.
   static let bufferedTaskOverheadBytes = 256
-  /// The number of idempotency keys remembered for the requests that add to one batch.
-  static let maxAdditionKeys = 100_000
+  /// The number of pages of idempotency keys that one turn loads, logs or forgets.
+  static let keyPagesPerTurn = 64
   /// The number of tasks that a batch creates from pool items ahead of the nodes' capacity. Further items stay in their
   /// pools.
   static let maxWaitingPooledTasks = 10_000

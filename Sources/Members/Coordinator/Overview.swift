@@ -61,5 +61,6 @@
 // - `Standby/` elects the active coordinator among those that share a PostgreSQL journal. `Fence/` does the fencing.
 // - `Leases/` enforces cluster-wide rate and concurrency limits by leasing each limit to one node at a time.
 // - `Pools/` has named collections of task inputs, and `Queues/` long-lived chains of batches.
+// - `Idempotency/` recognizes repeated requests.
 // - `Schedules/` submits batches periodically. The Cron target decides when.
 // - `Callbacks/` sends webhooks. `Problems/` and `Dashboard/` report the cluster's state to operators.

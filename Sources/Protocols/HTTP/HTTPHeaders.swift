@@ -56,6 +56,11 @@ package struct HTTPHeaders: Sendable {
     return values
   }
 
+  /// Returns whether the value of each field called `name` is valid UTF-8.
+  package func isUTF8(_ name: String) -> Bool {
+    fields.allSatisfy { !matches($0, name) || String(validating: bytes[$0.value], as: UTF8.self) != nil }
+  }
+
   /// Returns the raw value of the first field called `name`.
   package func firstValue(_ name: String) -> ArraySlice<UInt8>? {
     for field in fields where matches(field, name) { return bytes[field.value] }

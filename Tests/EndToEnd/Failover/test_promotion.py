@@ -183,6 +183,33 @@ def test_lost_requests_are_refused_by_every_later_coordinator(group, hosts, witn
     second.submit(ECHO, key="added")
 
 
+def test_a_lost_key_is_refused_although_its_segment_was_deleted(group, hosts):
+    old, new = hosts
+    first = group.coordinator("a", "--keep", "1MB")
+    node = group.node()
+    assert first.call("/queues/q", {"hold": True}, method="PUT").status == 201
+    assert first.call("/queues/q/tasks", ECHO, key="kept").status == 202
+    stop_replication(old, new)
+    # Each of these fills a segment.
+    tasks = [{"task": "echo", "args": "x" * 63_000}]
+    cursor = ""
+
+    def has_one_segment():
+        nonlocal cursor
+        cursor = first.call(f"/queues/q/results?after={cursor}").json["cursor"]
+        assert first.call("/queues/q/ack", {"cursor": cursor}).status == 200
+        return len(first.call("/queues/q").json["segments"]) == 1
+
+    for number in range(3):
+        assert first.call("/queues/q/tasks", tasks, key=f"lost-{number}").status == 202
+        wait_until(has_one_segment, "the older segment is deleted")
+    assert first.call("/queues/q").json["segments"][0]["number"] >= 3
+    node.stop()
+    active = promote_with_loss(old, new, first)
+    assert [active.call("/queues/q/tasks", tasks, key=f"lost-{number}").status for number in range(3)] == [410] * 3
+    assert active.call("/queues/q/tasks", ECHO, key="kept").status == 200
+
+
 def test_run_leaves_a_doubt_to_the_operator(group, hosts):
     active, site = group.coordinator("a"), Site()
     urls = write("urls.txt", [f"{site.url}/{index}" for index in range(5)])

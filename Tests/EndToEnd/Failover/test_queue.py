@@ -6,11 +6,14 @@ QUEUE_KEEP_MB sets a larger limit, and `pytest -s` prints the disk and memory in
 import collections
 import concurrent.futures
 import contextlib
+import json
 import os
 import pathlib
 import time
 
 import pytest
+from database import PASSWORD
+from harness import ignareo
 from machine import TIMEOUT_S, wait_until
 from nginx import Nginx
 
@@ -18,7 +21,7 @@ KEEP = int(os.environ.get("QUEUE_KEEP_MB", "1")) * 1_000_000
 BODY = "x" * 10_000
 PER_REQUEST = 5
 REQUESTS = 20 * KEEP // (len(BODY) * PER_REQUEST)
-# Idempotency keys take that much when a queue has all that it remembers. Nothing else may grow.
+# Only idempotency keys may grow, by 40 bytes each. The rest allows for the allocator.
 MEMORY_GROWTH = 32_000_000
 
 
@@ -123,6 +126,38 @@ def test_a_held_queue_runs_and_delivers_each_task_once_in_bounded_space(group, s
     assert collections.Counter(posts) == dict.fromkeys(names, 1)
     assert max(disk) < KEEP
     assert memory[-1] - memory[9] < MEMORY_GROWTH
+
+
+def test_the_keys_of_deleted_segments_reach_a_standby_a_backup_and_an_import(group):
+    first, second = coordinators = [group.coordinator(each, "--keep", "1MB") for each in "ab"]
+    group.node()
+    assert first.call("/queues/q", {"hold": True}, method="PUT").status == 201
+    clients, tasks = Clients(coordinators, ""), [{"id": "", "task": "echo", "args": BODY * 4}]
+
+    def add(coordinator, number):
+        response = coordinator.call("/queues/q/tasks", tasks, key=f"order-{number}")
+        return response.status, response.json["batch"], response.json["first_index"]
+
+    receipts = []
+    for number in range(6):
+        receipts.append((200, *add(first, number)[1:]))
+        clients.consume(number + 1)
+    wait_until(lambda: len(first.call("/queues/q").json["segments"]) == 1, "the older segments are deleted")
+    assert first.call(f"/batches/{receipts[0][1]}").status == 404
+    first.stop()
+    second.wait_until_active()
+    assert [add(second, number) for number in range(6)] == receipts
+    assert second.call("/pools").json["pools"] == []
+
+    backup = ignareo("backup", "backup.tar", "--json", "--coordinator", second.http)
+    assert json.loads(backup.stdout)["pools"] == 0, backup.stderr
+    second.stop()
+    assert ignareo("restore", "backup.tar", "--data", "restored").returncode == 0
+    words = ["import", "restored", "--journal", group.journal, "--journal-name", "copy", "--json"]
+    assert json.loads(ignareo(*words, env={"PGPASSWORD": PASSWORD}).stdout)["pools"] == 0
+    copy = group.coordinator("c", "--journal-name", "copy")
+    copy.wait_until_active()
+    assert [add(copy, number) for number in range(6)] == receipts
 
 
 def test_two_cursors_hold_their_results_through_a_takeover(group):

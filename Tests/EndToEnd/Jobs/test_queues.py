@@ -140,10 +140,10 @@ def test_a_repeated_addition_is_not_run_twice_across_a_rotation_and_a_restart(cl
     assert queue.page() == []
     queue.acknowledge()
     for _ in range(2):
-        assert queue.segments() == [first, second]
+        until(lambda: queue.segments() == [second])
         for key, task, segment in (("a", LARGE, first), ("b", ECHO, second)):
             code, document, _ = post(main, "/queues/q/tasks", [task], key)
-            assert (code, document["batch"], document["first_index"], document["total"]) == (200, segment, 0, 2)
+            assert (code, document["batch"], document["first_index"], document["total"]) == (200, segment, 0, 1)
         assert post(main, "/queues/q/tasks", [ECHO], "a")[0] == 422
         main.restart_coordinator()
     queue.acknowledge()

@@ -14,7 +14,7 @@ func fuzzQueueCursors(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   func id(_ number: Int) -> UUIDv7 { UUIDv7(at: Timestamp(milliseconds: 1), random: 0, UInt64(number) << 2) }
   var chain = QueueChain(id: id(1), holdsResults: true, limits: QueueChain.Limits(storageBytes: 1 << 20), generation: 1)
   for number in [2, 3, 5, 6] {
-    chain.insert(id(number), number: number, at: 0)
+    chain.insert(id(number), number: number)
     chain.publish(number, results: 3)
   }
   for number in [2, 5] { chain.finish(number, QueueChain.End(counts: TaskCounts(), isCancelled: false, bytes: 1)) }

@@ -103,10 +103,10 @@ import Testing
   @Test("a segment whose failures are not copied yet is not released, and does not block other segments")
   func release() {
     var chain = QueueChain(id: Self.id(1), holdsResults: false, limits: .init(storageBytes: 1 << 20), generation: 1)
-    for number in 1...4 { chain.insert(Self.id(number), number: number, at: 0) }
+    for number in 1...4 { chain.insert(Self.id(number), number: number) }
     for number in 1...3 { chain.finish(number, .init(counts: TaskCounts(), isCancelled: false, bytes: 1)) }
     #expect(chain.release(upTo: 1, at: 0) { $0.number != 1 } == [Self.id(2)])
-    #expect(chain.releasable(at: 0).map(\.number) == [1] && chain.release(upTo: 9, at: 0) == [Self.id(1)])
+    #expect(chain.releasable(at: 0).map(\.number) == [1, 3] && chain.release(upTo: 9, at: 0) == [1, 3].map(Self.id))
   }
 
   @Test("the range of segments whose dead letters may be stale is stored with the journal's term, and never shrinks")

@@ -19,7 +19,7 @@ import Testing
       chain = QueueChain(
         id: Self.id(1), holdsResults: holds, limits: .init(storageBytes: 1 << 20, maxUnreadAge: maxAge), generation: 1)
       for number in 1...segments {
-        chain.insert(Self.id(number), number: number, at: 0)
+        chain.insert(Self.id(number), number: number)
         chain.publish(number, results: 2)
         if number < segments, !unfinished.contains(number) { finish(number) }
       }

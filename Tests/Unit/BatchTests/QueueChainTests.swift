@@ -33,7 +33,7 @@ import Testing
       var chain = QueueChain(
         id: QueueWorld.id(queue), holdsResults: true, limits: .init(storageBytes: 1 << 20), generation: 1)
       for (number, segment) in zip(1..., segments) {
-        chain.insert(QueueWorld.id(segment.id), number: number, at: 0)
+        chain.insert(QueueWorld.id(segment.id), number: number)
         chain.publish(number, results: segment.results)
         if segment.isFinished { chain.finish(number, .init(counts: TaskCounts(), isCancelled: false, bytes: 1)) }
       }
@@ -68,7 +68,6 @@ private struct QueueWorld {
     var isFinished = false
     var isDeleted = false
     let kind: SegmentKind
-    let createdAt: Int64
     /// One task of the segment is delayed until this time.
     let delayedUntil: Int64
   }
@@ -105,7 +104,6 @@ private struct QueueWorld {
     self.acknowledges = acknowledges
     limits.maxSegmentTasks = 5
     limits.maxUnfinishedSegments = 4
-    limits.predecessorRetention = 30
     random = SplitMix64(seed: seed)
     chain = QueueChain(id: Self.id(1), holdsResults: holds, limits: limits, generation: 0)
     cursor = chain.oldestCursor
@@ -142,8 +140,8 @@ private struct QueueWorld {
   private mutating func rotate(_ kind: SegmentKind) {
     if let index = head(kind) { segments[index].isClosed = true }
     let isDelayed = kind == .delayed || roll(5) == 0
-    segments.append(Segment(kind: kind, createdAt: now, delayedUntil: isDelayed ? now + 150 : 0))
-    chain.insert(Self.id(segments.count), number: segments.count, kind: kind, at: now)
+    segments.append(Segment(kind: kind, delayedUntil: isDelayed ? now + 150 : 0))
+    chain.insert(Self.id(segments.count), number: segments.count, kind: kind)
   }
 
   /// Adds tasks to the queue. Each task counts as one byte.
@@ -197,7 +195,7 @@ private struct QueueWorld {
     chain = QueueChain(id: Self.id(1), holdsResults: chain.holdsResults, limits: limits, generation: UInt32(now))
     released = []
     for number in undeleted.shuffled(using: &random) {
-      chain.insert(Self.id(number), number: number, kind: segments[number - 1].kind, at: now)
+      chain.insert(Self.id(number), number: number, kind: segments[number - 1].kind)
       report(number)
     }
     chain.restore(settings.cursors)
@@ -241,7 +239,7 @@ private struct QueueWorld {
     let due = chain.holdsResults || roll(10) == 0 ? exchange(&released, with: []) : []
     for number in due {
       let successor = segments[number...].first { $0.kind == segments[number - 1].kind }
-      #expect(segments[number - 1].isFinished && successor.map { $0.isClosed || now - $0.createdAt >= 30 } == true)
+      #expect(segments[number - 1].isFinished && successor != nil)
       let unread = produced.filter { $0.x == number }.subtracting(read)
       lost = lost.union(unread)
       unreported = unreported + unread.count

@@ -64,10 +64,10 @@ import Testing
     try await coordinator.expect(202, "POST", "/queues/q/tasks", #"[{"task":"echo"}]"#)
     _ = try await coordinator.wait(for: "/queues/q") { $0["ok"]?.int == 1 }
     _ = try await coordinator.done("/batches/\(segments[1])")
+    try await coordinator.expect(202, "POST", "/batches/\(segments[1])/retry?new=true&index=3")
     try await consume(coordinator)
     if !holds { try await coordinator.expect(204, "DELETE", "/batches/\(segments[0])?purge=true") }
-    _ = try await coordinator.wait(for: "/queues/q") { $0["segments"]?.elements?.count == 2 }
-    try await coordinator.expect(202, "POST", "/batches/\(segments[1])/retry?new=true&index=3")
+    _ = try await coordinator.wait(for: "/queues/q") { $0["segments"]?.elements?.count == (holds ? 1 : 2) }
     #expect(try await coordinator.expect(200, "POST", "/queues/q/retry")["retried"]?.int == orders - 1)
     let queue = try await coordinator.get("/queues/q").json
     #expect(queue["dead_letters"]?.int == 0 && queue["segments"]?.elements?.last?["number"]?.int ?? 0 > 3, "\(queue)")

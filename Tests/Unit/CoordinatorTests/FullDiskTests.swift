@@ -93,7 +93,7 @@ import Testing
         #expect(try await coordinator.get("/queues/q").json["segments"]?.elements?.count == 3)
         disk.empty()
       }
-      let queue = try await coordinator.wait(for: "/queues/q") { $0["segments"]?.elements?.count == 2 }
+      let queue = try await coordinator.wait(for: "/queues/q") { $0["segments"]?.elements?.count == 1 }
       #expect(queue["dead_letters_dropped"] == nil && queue["dead_letters"]?.int == 3, "\(queue)")
       try await coordinator.expect(200, "POST", "/queues/q/ack", #"{"cursor":"","name":"new"}"#)
       #expect(try await coordinator.expect(200, "DELETE", "/queues/q/errors")["discarded"]?.int == 3)

@@ -128,7 +128,7 @@ import Testing
           "POST", "/batches", bytes: bytes, type: Self.lines,
           headers: ["Content-Encoding": "gzip", "Idempotency-Key": "k"])
       }
-      try await coordinator.until { coordinator.service.keys[ScopedKey("k", owner: nil)] != nil }
+      try await coordinator.until { coordinator.service.keys.isUsed(ScopedKey("k", owner: nil)) }
       #expect(try await coordinator.get("/healthz").status == 200)
       #expect(!finished.isSet)
       let response = try await submission.value

@@ -134,12 +134,13 @@ import Testing
         "POST \(path)/tasks HTTP/1.1\r\nHost: c\r\nContent-Type: application/x-ndjson\r\nIdempotency-Key: k\r\n"
           + "Content-Length: 1000\r\n\r\n{\"task\":\"echo\"}\n")
       let batch = try #require(coordinator.service.registry.all.first { _ in true })
-      try await coordinator.until { batch.intake?.keys[ScopedKey("k", owner: nil)] != nil }
+      let key = KeyScope.openBatch(batch.id).qualify(ScopedKey("k", owner: nil))
+      try await coordinator.until { coordinator.service.keys.isUsed(key) }
       let busy = try await coordinator.send(
         "POST", "\(path)/tasks", body: #"[{"task":"echo"}]"#, headers: ["Idempotency-Key": "k"])
       #expect(busy.status == 409 && busy.headers["Retry-After"] != nil)
       peer.close()
-      try await coordinator.until { batch.intake?.keys[ScopedKey("k", owner: nil)] == nil }
+      try await coordinator.until { !coordinator.service.keys.isUsed(key) }
       #expect(try await coordinator.get(path).json["total"]?.int == 0)
     }
   }

@@ -1,4 +1,5 @@
 import Batch
+import Clockwork
 import HTTP
 import Testing
 
@@ -12,12 +13,8 @@ import Testing
   private static let key = ScopedKey("k", owner: nil)
   private static let headers: HTTPHeaders = ["Idempotency-Key": "k"]
 
-  private static func digest(_ use: IdempotencyKeys.Use?) -> BatchManifest.Digest? {
+  private static func digest(_ use: SubmissionKeys.Use?) -> BatchManifest.Digest? {
     if case .accepted(let digest, _) = use { digest } else { nil }
-  }
-
-  private static func digest(_ use: AdditionKeys.Use?) -> BatchManifest.Digest? {
-    if case .accepted(let addition, _) = use { addition.digest } else { nil }
   }
 
   @Test(
@@ -50,7 +47,7 @@ import Testing
       headers["Ignareo-Secrets"] = #"{"A":"hidden-value"}"#
       headers["Ignareo-Default-Name"] = "any"
       _ = try await coordinator.send("POST", "/batches" + query, body: body, type: type, headers: headers)
-      #expect(Self.digest(coordinator.service.keys[Self.key]) == stored)
+      #expect(Self.digest(coordinator.service.keys.submissions[Self.key]) == stored)
     }
   }
 
@@ -60,14 +57,24 @@ import Testing
       _ = try await coordinator.send("PUT", "/queues/q")
       _ = try await coordinator.send(
         "POST", "/queues/q/tasks?priority=1", body: Self.line, type: Self.ndjson, headers: Self.headers)
-      #expect(
-        Self.digest(coordinator.service.queues["q"]?.idempotencyKeys[Self.key])
-          == BatchManifest.Digest(first: 13_276_288_522_582_895_503, second: 17_115_180_988_381_057_729, count: 33))
       _ = try await coordinator.send("POST", "/pools/p/items?reuse=2", body: "[1]", headers: Self.headers)
-      #expect(
-        Self.digest(coordinator.service.pools.use(ofKey: Self.key, "p"))
-          == BatchManifest.Digest(first: 6_460_239_569_506_353_465, second: 9_716_704_470_898_249_743, count: 20))
+      let keys = coordinator.service.keys.additions
+      let queue = try #require(coordinator.service.queues["q"]).membership.queue
+      let tasks = BatchManifest.Digest(first: 13_276_288_522_582_895_503, second: 17_115_180_988_381_057_729, count: 33)
+      #expect(keys.find(Self.key, in: .queue(queue))?.entry.fingerprint == tasks.fingerprint)
+      let pool = try #require(coordinator.service.pools["p"]).id
+      let items = BatchManifest.Digest(first: 6_460_239_569_506_353_465, second: 9_716_704_470_898_249_743, count: 20)
+      #expect(keys.find(Self.key, in: .batchOrPool(pool))?.entry.fingerprint == items.fingerprint)
     }
+  }
+
+  /// The words come from Python's `hashlib`, read as little-endian.
+  @Test("a key has the hash and the fingerprint that key logs store")
+  func keyLog() throws {
+    let queue = try #require(UUIDv7("01900000-0000-7000-8000-000000000001"))
+    let hash = ScopedKey("k", owner: "shop").hash(in: .queue(queue))
+    #expect(hash == KeyEntry.Hash(high: 17_793_724_015_777_523_809, low: 8_481_328_575_493_709_681))
+    #expect(BatchManifest.Digest(first: 0b1100, second: 0b1010, count: 9).fingerprint == 0b0110)
   }
 
   /// A retry's digest covers the ID of its batch, so the test states the hashed text.
@@ -85,7 +92,7 @@ import Testing
       _ = try await coordinator.send("POST", "\(batch)/retry?\(query)", body: body, headers: Self.headers)
       var stored = BodyDigest()
       stored.update(ArraySlice("\(batch)/retry \(text)".utf8))
-      #expect(Self.digest(coordinator.service.keys[Self.key]) == stored.value)
+      #expect(Self.digest(coordinator.service.keys.submissions[Self.key]) == stored.value)
     }
   }
 

@@ -150,18 +150,12 @@ import Testing
       peer.send(
         "POST /batches HTTP/1.1\r\nHost: c\r\nContent-Type: application/x-ndjson\r\nIdempotency-Key: k\r\n"
           + "Content-Length: 1000\r\n\r\n{\"task\":\"echo\"}\n")
-      try await coordinator.until {
-        if case .inProgress? = coordinator.service.keys[ScopedKey("k", owner: nil)] {
-          true
-        } else {
-          false
-        }
-      }
+      try await coordinator.until { coordinator.service.keys.isUsed(ScopedKey("k", owner: nil)) }
       let busy = try await coordinator.send(
         "POST", "/batches", body: #"{"tasks":[{"task":"echo"}]}"#, headers: ["Idempotency-Key": "k"])
       #expect(busy.status == 409 && busy.headers["Retry-After"] != nil)
       peer.close()
-      try await coordinator.until { coordinator.service.keys[ScopedKey("k", owner: nil)] == nil }
+      try await coordinator.until { !coordinator.service.keys.isUsed(ScopedKey("k", owner: nil)) }
       try await expectNothingStored(coordinator)
     }
   }

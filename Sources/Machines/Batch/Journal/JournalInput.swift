@@ -148,7 +148,7 @@ extension JournalMachine {
     case tasks(PublishedTasks)
     case results(PublishedResults)
     case end(BatchOutcome)
-    case items(count: Int, ItemOrigin?)
+    case items(count: Int)
     case poolClosed
   }
 
@@ -156,8 +156,6 @@ extension JournalMachine {
   package struct PublishedTasks {
     package let indexes: Range<Int>
     package let hasIDs: Bool
-    /// The idempotency key of the request that added the tasks, if it had one.
-    package let addition: BatchManifest.Addition?
     /// The response to the request that added the tasks. That request is acknowledged right after this publication.
     package let receipt: TaskReceipt
     /// The pool items that each task took.

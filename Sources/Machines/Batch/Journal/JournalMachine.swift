@@ -45,6 +45,9 @@ package struct JournalMachine {
   /// Whether a batch or a pool accepts more offers. Returns `closed` if it has ended or was removed.
   package func intakeState(of id: UUIDv7) -> IntakeState { batches[id]?.intakeState ?? pools[id]?.state ?? .closed }
 
+  /// Whether the running batch is closed, and all requests to add to it or to close it have been acknowledged.
+  package func isDurablyClosed(_ id: UUIDv7) -> Bool { batches[id]?.isDurablyClosed ?? false }
+
   /// The number of tasks of a batch, or items of a pool, including those that are not durable yet.
   package func offered(to id: UUIDv7) -> Int { batches[id]?.offered ?? pools[id]?.offered ?? 0 }
 
@@ -261,7 +264,7 @@ package struct JournalMachine {
   /// Publishes and acknowledges the pool's oldest pending offer or close request, which has become durable.
   private mutating func settleItems(of id: UUIDv7) {
     guard let entry = pools[id]?.settle() else { return }
-    output.emit(.publish(id, entry.offer.map { .items(count: $0.count, $0.origin) } ?? .poolClosed))
+    output.emit(.publish(id, entry.offer.map { .items(count: $0.count) } ?? .poolClosed))
     for request in entry.requests { acknowledge(request) }
   }
 

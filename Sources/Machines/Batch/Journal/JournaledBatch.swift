@@ -71,6 +71,7 @@ struct JournaledBatch {
   var intakeState: IntakeState { manifest.isOpen ? intake.state : .closed }
   /// The number of tasks, including those that are not durable yet.
   var offered: Int { intake.offered }
+  var isDurablyClosed: Bool { intakeState == .closed && !intake.hasRequests }
   /// The batch's deduplication keys, counts of child tasks, shared context and uploaded code.
   var frontier: Frontier { intake.log.frontier }
 
@@ -128,7 +129,7 @@ struct JournaledBatch {
     let refused = ResultGroup(
       staged.refusals.map { TaskEnd(batch: id, index: first + $0.position, status: .error, detail: $0.detail) })
     let tasks = JournalMachine.PublishedTasks(
-      indexes: first..<total, hasIDs: staged.offer.hasIDs, addition: staged.offer.addition,
+      indexes: first..<total, hasIDs: staged.offer.hasIDs,
       receipt: TaskReceipt(first: first, duplicates: staged.offer.count - staged.table.count),
       taken: staged.offer.takenItems, refused: refused.counts)
     output.emit(.publish(id, .tasks(tasks)))

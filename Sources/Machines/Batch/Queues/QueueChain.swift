@@ -13,9 +13,6 @@ package struct QueueChain: Sendable {
     /// can delete only batches that have ended.
     package var maxSegmentAge: Int64 = 86_400_000
     package var maxUnfinishedSegments = 100
-    /// How long a segment is retained after a newer one of its kind replaces it, so that a restarted coordinator finds
-    /// its idempotency keys.
-    package var predecessorRetention: Int64 = 600_000
     /// The journal's size limit, which changes with the free disk space.
     package var storageBytes: Int
     /// How long after its end a cursor can hold a segment, unless the queue has the option `hold`.
@@ -114,8 +111,6 @@ package struct QueueChain: Sendable {
   /// A random number that changes each time the chain is restored from the journal.
   private let generation: Int
   private var newestNumbers = PerKind<Int?> { _ in nil }
-  /// For each kind, when its newest segment was created or restored.
-  private var rotatedAt = PerKind<Int64> { _ in 0 }
   /// The most recently deleted segments. A cursor that had read all results of such a segment is still valid.
   private var deleted: [(number: Int, results: Int)] = []
 
@@ -135,12 +130,11 @@ package struct QueueChain: Sendable {
   /// Adds a new or restored segment.
   ///
   /// - Precondition: the chain has no segment with that number.
-  package mutating func insert(_ id: UUIDv7, number: Int, kind: SegmentKind = .ordinary, at now: Int64) {
+  package mutating func insert(_ id: UUIDv7, number: Int, kind: SegmentKind = .ordinary) {
     precondition(self[number] == nil, "a second segment \(number)")
     segments.insert(Segment(number: number, id: id, kind: kind, isHeld: isHeld(number)), at: firstIndex(from: number))
     unfinished.insert(number, at: unfinished.firstIndex { $0 > number } ?? unfinished.count)
     newestNumbers[kind] = max(number, newestNumbers[kind] ?? number)
-    rotatedAt[kind] = now
   }
 
   /// Makes the first `results` results of a segment available to cursors.
@@ -342,17 +336,12 @@ package struct QueueChain: Sendable {
 
   // MARK: Retention
 
-  /// The finished, unreleased segments that the queue no longer needs. Their failed tasks may still have to be copied
-  /// to a dead letter log (see `release`).
+  /// The finished, unreleased segments that the queue no longer needs. Their failed tasks and idempotency keys may
+  /// still have to be copied (see `release`).
   package func releasable(at now: Int64) -> [Segment] {
-    // For a while after a new segment starts, keep it and its predecessor, whose idempotency keys a restarted
-    // coordinator needs.
-    let needed = SegmentKind.allCases.flatMap { kind in
-      now - rotatedAt[kind] < limits.predecessorRetention ? latest(2, of: kind).map(\.number) : []
-    }
     // The last segment is never released.
-    return segments.dropLast().filter { segment in
-      guard !segment.isReleased, let end = segment.end, !needed.contains(segment.number) else { return false }
+    segments.dropLast().filter { segment in
+      guard !segment.isReleased, let end = segment.end else { return false }
       return !segment.isHeld || !holdsResults && now - end.time > limits.maxUnreadAge
     }
   }
@@ -365,8 +354,8 @@ package struct QueueChain: Sendable {
 
   /// Releases up to `count` segments and returns their IDs. Each segment is returned only once.
   ///
-  /// - Parameter isCopied: whether a segment's failed tasks are durably copied to its dead letter log. A segment that
-  ///   is not copied yet does not block the others.
+  /// - Parameter isCopied: whether a segment's failed tasks are durable in its dead letter log, and its idempotency
+  ///   keys in a key log. A segment that is not copied yet does not block the others.
   package mutating func release(upTo count: Int, at now: Int64, where isCopied: (Segment) -> Bool = { _ in true })
     -> [UUIDv7]
   {

@@ -60,7 +60,7 @@ package struct QueueRotation: Sendable {
       // A missing ordinary segment is created in advance. A delayed segment is created only when tasks need it.
       guard let head = heads[kind] else { return kind == .ordinary && step(for: kind) == .create(kind) }
       // A finished segment is closed early to free its bytes, but only from an eighth of the maximum size. Tiny
-      // segments would free little, and shorten the time for which idempotency keys are stored.
+      // segments would free little.
       let isWorthFreeing = isPinned && head.results == head.tasks && head.bytes >= limits.maxSegmentBytes / 8
       return head.tasks > 0 && (isFull(head) || isWorthFreeing) && mayGrow && !isPaused(kind)
     }

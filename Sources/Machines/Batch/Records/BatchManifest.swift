@@ -113,11 +113,14 @@ package struct BatchManifest: Sendable, Equatable {
     package var digest: Digest
     /// The indexes that the added tasks received. Nil for pool items, and if an older release accepted the tasks.
     package var receipt: TaskReceipt?
+    /// When the request was accepted, in milliseconds of the coordinators' uptime. Nil if an older release accepted it.
+    package var uptime: Int64?
 
-    package init(key: String, owner: String? = nil, digest: Digest) {
+    package init(key: String, owner: String? = nil, digest: Digest, uptime: Int64? = nil) {
       self.key = key
       self.owner = owner
       self.digest = digest
+      self.uptime = uptime
     }
   }
 
@@ -161,10 +164,7 @@ package struct BatchManifest: Sendable, Equatable {
     if let membership = json["queue"].flatMap(QueueMembership.init) { kind = .segment(membership) }
     if let definition = json["schedule"] { kind = .definition(Array(definition.bytes)) }
     addedAt = json["added_ms"]?.int.map { Timestamp(milliseconds: Int64($0)) }
-    if let key = json["added_key"]?.string, let digest = json["added_digest"].flatMap({ Digest($0) }) {
-      addition = Addition(key: key, owner: json["added_by"]?.string, digest: digest)
-      addition?.receipt = TaskReceipt(membersOf: json)
-    }
+    addition = Addition(membersOf: json)
   }
 
   package func write(into writer: inout JSONWriter) {
@@ -198,12 +198,7 @@ package struct BatchManifest: Sendable, Equatable {
   /// Writes the last members, which are the only ones that differ from one addition to the next.
   private static func write(addedAt: Timestamp?, _ addition: Addition?, into writer: inout JSONWriter) {
     if let addedAt { writer.member("added_ms", addedAt.milliseconds) }
-    if let addition {
-      writer.member("added_key", addition.key)
-      writer.member("added_by", ifPresent: addition.owner)
-      writer.array("added_digest") { addition.digest.write(into: &$0) }
-      addition.receipt?.write(into: &writer)
-    }
+    addition?.write(into: &writer)
   }
 
   package var bytes: [UInt8] {
@@ -280,20 +275,30 @@ extension BatchManifest.Addition {
   /// The JSON encoding that a pool's log stores.
   package var bytes: [UInt8] {
     var writer = JSONWriter()
-    writer.object {
-      $0.member("added_key", key)
-      $0.member("added_by", ifPresent: owner)
-      $0.array("added_digest") { digest.write(into: &$0) }
-    }
+    writer.object { write(into: &$0) }
     return writer.bytes
   }
 
-  /// Decodes `bytes`. Returns nil for a request that had no idempotency key.
-  init?(_ bytes: ArraySlice<UInt8>) {
-    guard !bytes.isEmpty, let json = try? JSONValue.parse(bytes), let key = json["added_key"]?.string,
-      let digest = json["added_digest"].flatMap({ BatchManifest.Digest($0) })
+  /// Decodes `bytes`, or the manifest that records the addition. Returns nil for a request that had no idempotency key.
+  package init?(_ bytes: ArraySlice<UInt8>) {
+    guard !bytes.isEmpty, let json = try? JSONValue.parse(bytes) else { return nil }
+    self.init(membersOf: json)
+  }
+
+  fileprivate init?(membersOf json: JSONValue) {
+    guard let key = json["added_key"]?.string, let digest = json["added_digest"].flatMap({ BatchManifest.Digest($0) })
     else { return nil }
-    self.init(key: key, owner: json["added_by"]?.string, digest: digest)
+    self.init(
+      key: key, owner: json["added_by"]?.string, digest: digest, uptime: json["added_uptime"]?.integer(as: Int64.self))
+    receipt = TaskReceipt(membersOf: json)
+  }
+
+  fileprivate func write(into writer: inout JSONWriter) {
+    writer.member("added_key", key)
+    writer.member("added_by", ifPresent: owner)
+    writer.array("added_digest") { digest.write(into: &$0) }
+    if let uptime { writer.member("added_uptime", uptime) }
+    receipt?.write(into: &writer)
   }
 }
 

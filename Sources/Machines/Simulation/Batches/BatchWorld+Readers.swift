@@ -49,7 +49,7 @@ extension BatchWorld {
     case .end(let outcome):
       coordinator?.batches[id]?.growth = outcome.growth
       outcomePublished(id, outcome.progress)
-    case .items(let count, _): feedPools(.itemsAdded(id, count))
+    case .items(let count): feedPools(.itemsAdded(id, count))
     case .poolClosed: feedPools(.poolClosed(id))
     }
   }

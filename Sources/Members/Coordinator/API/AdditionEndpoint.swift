@@ -8,9 +8,8 @@ import Net
 /// Handles `POST /batches/{id}/tasks` and `POST /batches/{id}/close`, which add tasks to an open batch (one that
 /// accepts more tasks after its submission) and close it.
 ///
-/// A batch's `intake` writes the added tasks to the journal and remembers the requests' idempotency keys. It is nil
-/// once the batch has ended. A batch with `manifest.poolJoin` rejects additions, because it creates its tasks from
-/// pools (named collections of input items).
+/// A batch's `intake` writes the added tasks to the journal. It is nil once the batch has ended. A batch with
+/// `manifest.poolJoin` rejects additions, because it creates its tasks from pools (named collections of input items).
 ///
 /// Guarded by: the loop's thread.
 final class AdditionEndpoint {
@@ -31,20 +30,10 @@ final class AdditionEndpoint {
   func addTasks(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     let head = try SubmissionHead(of: .addition, exchange)
     guard batch.manifest.poolJoin == nil else { throw Self.fedByPools(batch) }
-    guard let intake = batch.intake else { return try replayResponse(exchange, head, of: batch) }
-    if let key = head.scopedKey(of: exchange) {
-      switch intake.keys[key] {
-      case .inProgress?: throw .keyInUse
-      case .accepted(let earlier, _)?: return handleReusedKey(exchange, head, with: earlier, batch)
-      // The key looks unused, but reject it if a database failover lost its request, whose tasks may have run.
-      case nil: try keys.lost.check(key.within(batch: batch.id))
-      }
-    }
-    guard intake.state == .open else { throw .closedBatch(batch) }
+    guard let intake = batch.intake else { return try addTasks(toEnded: batch, exchange, head) }
     let target = OpenBatch(batch: batch, intake: intake, writer: journal.writer, renderer: renderer)
-    let addition = try TaskAddition(exchange, head, to: target, admission)
-    if let key = head.scopedKey(of: exchange) { intake.reserve(key: key) }
-    addition.start()
+    guard intake.state == .open else { return try replayResponse(exchange, head, of: batch, in: target.keyScope) }
+    try target.serve(exchange, head, keys, admission)
   }
 
   func close(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
@@ -60,27 +49,25 @@ final class AdditionEndpoint {
     }
   }
 
-  /// Handles a request to a batch that has ended. Such a batch accepts no tasks, but a repeat of a request that it
-  /// accepted earlier still gets that request's receipt (the indexes assigned to its tasks).
-  private func replayResponse(
-    _ exchange: HTTPExchange, _ head: SubmissionHead, of batch: BatchRecord
-  ) throws(Problem) {
+  private func addTasks(toEnded batch: BatchRecord, _ exchange: HTTPExchange, _ head: SubmissionHead) throws(Problem) {
     guard batch.manifest.isOpen, let key = head.scopedKey(of: exchange) else { throw .closedBatch(batch) }
     batch.journal.findAddition(key) { [self] lookup in
-      guard case .success(let earlier) = lookup else { return exchange.respond(.unreadable) }
-      guard let earlier else { return exchange.respond(.closedBatch(batch)) }
-      handleReusedKey(exchange, head, with: earlier, batch)
+      guard case .success(let found) = lookup else { return exchange.respond(.unreadable) }
+      do throws(Problem) {
+        try replayResponse(exchange, head, of: batch, in: .endedBatch(batch.id, found: found))
+      } catch { exchange.respond(error) }
     }
   }
 
-  /// Handles a reused idempotency key. An identical request gets the original receipt, and a different request is
-  /// rejected.
-  private func handleReusedKey(
-    _ exchange: HTTPExchange, _ head: SubmissionHead, with earlier: BatchManifest.Addition, _ batch: BatchRecord
-  ) {
-    head.compareBody(of: exchange, with: earlier.digest) { [renderer] isSame in
-      guard isSame else { return exchange.respond(.keyReused) }
-      exchange.respond(json: renderer.bytes(of: batch, receipt: earlier.receipt))
+  /// Handles a request to a batch that accepts no more tasks. A repeat of a request that it accepted earlier still gets
+  /// that request's receipt (the indexes assigned to its tasks).
+  private func replayResponse(
+    _ exchange: HTTPExchange, _ head: SubmissionHead, of batch: BatchRecord, in scope: KeyScope
+  ) throws(Problem) {
+    try keys.performOnce(exchange, head, in: scope) { [renderer] in
+      exchange.respond(json: renderer.bytes(of: batch, receipt: $0.receipt))
+    } perform: { _ throws(Problem) in
+      throw .closedBatch(batch)
     }
   }
 
@@ -100,6 +87,7 @@ private struct OpenBatch: AdditionTarget {
   let writer: JournalWriter
   let renderer: BatchRenderer
 
+  var keyScope: KeyScope { .openBatch(batch.id) }
   var defaults: [UInt8]? { batch.manifest.defaults }
   var secretsOwner: UUIDv7? { batch.id }
   var refusal: Problem? { nil }
@@ -118,12 +106,8 @@ private struct OpenBatch: AdditionTarget {
   func check(_ task: TaskSpec) {}
 
   func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void) {
-    intake.add(offer) { problem in
-      if let problem { return completion(.failure(problem)) }
-      let document = renderer.bytes(of: batch, receipt: intake.latestReceipt)
-      completion(.success(("/batches/\(batch.id.text)", document)))
-    }
+    intake.add(offer) { completion($0.map { .failure($0) } ?? .success((batch.id, intake.latestReceipt))) }
   }
 
-  func release(key: ScopedKey) { intake.release(key: key) }
+  func document(_ accepted: Accepted) -> [UInt8] { renderer.bytes(of: batch, receipt: accepted.receipt) }
 }

@@ -25,6 +25,8 @@ final class BatchDraft {
       change.stopAfter = options.stopAfter ?? change.stopAfter
     }
   }
+  /// Nil if the submission has no idempotency key.
+  var reservation: IdempotencyKeys.Reservation?
   /// The W3C trace context to use if the submission has none.
   var trace: TraceParent?
   /// For a retry, the earlier batch and the selection of its tasks.

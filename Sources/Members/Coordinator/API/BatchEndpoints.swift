@@ -112,8 +112,10 @@ final class BatchEndpoints {
   /// Deletes an ended batch, and responds with 204.
   private func purge(_ id: UUIDv7, _ exchange: HTTPExchange) {
     log.audit(.purgeBatch, id.text, by: exchange)
-    // If the batch is part of a queue, first copy its failed tasks to the queue's dead-letter list.
-    queues.updateDeadLetters(of: id) { [registry] in registry.remove(id) { exchange.respond(status: 204) } }
+    queues.prepareDeletion(of: id) { [registry] problem in
+      if let problem { return exchange.respond(problem) }
+      registry.remove(id) { exchange.respond(status: 204) }
+    }
   }
 }
 

@@ -68,5 +68,5 @@ final class BatchSubmission<Draft: LineDraft>: SubmissionReceiver {
     }
   }
 
-  func refuse(_ problem: Problem) { endpoint.refuse(exchange, head, batch, problem) }
+  func refuse(_ problem: Problem) { endpoint.refuse(exchange, batch, problem) }
 }

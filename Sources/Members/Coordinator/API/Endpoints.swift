@@ -86,7 +86,8 @@ struct Endpoints {
       directory: directory, registry: registry, queues: service.queues, journal: journal, pools: service.pools, log: log
     )
     problems = ProblemWatch(
-      queues: QueueProblems(queues: service.queues, retention: retention, quota: quota), schedules: health,
+      queues: QueueProblems(queues: service.queues, retention: retention, quota: quota, keys: keys.additions),
+      schedules: health,
       tasks: TaskProblems(
         dispatcher: dispatcher, registry: registry, queues: service.queues, keeper: keeper, secrets: service.secrets),
       limits: LimitNotices(dispatcher: dispatcher, registry: registry, keeper: keeper, keyNames: service.keyNames),

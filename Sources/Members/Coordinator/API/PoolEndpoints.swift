@@ -94,18 +94,16 @@ final class PoolEndpoints {
   func addItems(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     guard PoolName.isValid(name) else { throw .badPoolName(name) }
     let head = try SubmissionHead(of: .items, exchange)
-    if let key = head.scopedKey(of: exchange) {
-      switch pools.use(ofKey: key, name) {
-      case .inProgress?: throw .keyInUse
-      case .accepted(let earlier, _)?: return handleReusedKey(exchange, head, with: earlier.digest, name)
-      // The key looks unused, but reject it if a database failover lost its request, whose items may have been used.
-      case nil: try keys.lost.check(key.within(pool: name))
-      }
+    let pool = pools[name]
+    try keys.performOnce(exchange, head, in: .pool(name: name, id: pool?.id)) { [pools] _ in
+      // The pool may have been deleted while the body was read.
+      guard let pool, pools[name] === pool else { return exchange.respond(.keyReused) }
+      exchange.respond(json: PoolDocument.bytes(of: pool, pools))
+    } perform: { reservation throws(Problem) in
+      let addition = ItemAddition(exchange, head, reservation, to: name, self)
+      if let problem = addition.rejection { throw problem }
+      SubmissionReader(exchange, head, for: addition).start()
     }
-    let addition = ItemAddition(exchange, head, to: name, self)
-    if let problem = addition.rejection { throw problem }
-    if let key = head.scopedKey(of: exchange) { pools.reserve(key: key, name) }
-    SubmissionReader(exchange, head, for: addition).start()
   }
 
   /// The error response while the journal cannot be written.
@@ -113,17 +111,6 @@ final class PoolEndpoints {
 
   /// The error response if the storage limit is reached, even after deleting finished batches to free space.
   fileprivate var storageRefusal: Problem? { retention.freeSpace() ? nil : retention.refusal }
-
-  /// Handles a reused idempotency key. An identical request gets the pool's status, and a different request is
-  /// rejected.
-  private func handleReusedKey(
-    _ exchange: HTTPExchange, _ head: SubmissionHead, with digest: BatchManifest.Digest, _ name: String
-  ) {
-    head.compareBody(of: exchange, with: digest) { [pools] isSame in
-      guard isSame, let pool = pools[name] else { return exchange.respond(.keyReused) }
-      exchange.respond(json: PoolDocument.bytes(of: pool, pools))
-    }
-  }
 }
 
 /// One request that adds items to a pool. The items are buffered in memory, so an invalid request stores nothing and
@@ -136,12 +123,17 @@ private final class ItemAddition: SubmissionReceiver {
   let draft: ItemDraft
   private let exchange: HTTPExchange
   private let head: SubmissionHead
+  private let reservation: IdempotencyKeys.Reservation?
   private let name: String
   private let endpoint: PoolEndpoints
 
-  init(_ exchange: HTTPExchange, _ head: SubmissionHead, to name: String, _ endpoint: PoolEndpoints) {
+  init(
+    _ exchange: HTTPExchange, _ head: SubmissionHead, _ reservation: IdempotencyKeys.Reservation?, to name: String,
+    _ endpoint: PoolEndpoints
+  ) {
     self.exchange = exchange
     self.head = head
+    self.reservation = reservation
     self.name = name
     self.endpoint = endpoint
     draft = ItemDraft { [endpoint] in endpoint.memoryBudget.usedBytes += $0 }
@@ -181,9 +173,7 @@ private final class ItemAddition: SubmissionReceiver {
     let pool: PoolRecord
     do throws(Problem) { pool = try endpoint.pools.open(name) } catch { return refuse(error) }
     // The idempotency key and digest are stored with the items, so that a repeated request is recognized.
-    let origin = head.scopedKey(of: exchange).map {
-      ItemOrigin.call(BatchManifest.Addition($0, digest: digest.value))
-    }
+    let origin = reservation.map { ItemOrigin.call($0.addition(of: digest)) }
     let items = draft.takeItems()
     // The first request that contains items decides whether the pool's items are single-use or reusable.
     let use = use ?? (items.isEmpty ? .undecided : .once)
@@ -191,6 +181,8 @@ private final class ItemAddition: SubmissionReceiver {
     pool.intake.add(ItemOffer(items, use, from: origin)) { [self, footprint] problem in
       endpoint.quota.release(footprint)
       if let problem { return refuse(problem) }
+      reservation?.bind(digest, in: .pool(name: name, id: pool.id), destination: pool.id, receipt: nil)
+      if reservation != nil { pool.hasKeys = true }
       endpoint.memoryBudget.usedBytes -= draft.bytes
       exchange.respond(
         status: 202, headers: ["Location": "/pools/\(name)"], json: PoolDocument.bytes(of: pool, endpoint.pools))
@@ -199,7 +191,7 @@ private final class ItemAddition: SubmissionReceiver {
 
   func refuse(_ problem: Problem) {
     endpoint.memoryBudget.usedBytes -= draft.bytes
-    if let key = head.scopedKey(of: exchange) { endpoint.pools.release(key: key, name) }
+    reservation?.release()
     exchange.respond(problem)
   }
 }

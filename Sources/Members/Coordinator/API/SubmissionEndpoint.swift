@@ -68,17 +68,8 @@ final class SubmissionEndpoint {
     try RequestQuery(exchange).refuse(["state", "segments", "after"], with: "idempotency_key")
     // A coordinator with stale data may lack the batch.
     if let refusal = fencing.refusal { throw refusal }
-    let scoped = ScopedKey(key, owner: exchange.caller?.name)
-    switch keys[scoped] {
-    case nil:
-      // The key looks unused, but a database failover may have lost its batch, in which case this throws.
-      try keys.lost.check(scoped)
-      respond(nil)
-    case .inProgress?: throw .keyInUse
-    case .deleted?: throw .batchGone(key)
-    case .accepted(_, let id)?:
-      registry.find(id) { if $0 == nil { exchange.respond(.unreadable) } else { respond($0) } }
-    }
+    guard let id = try keys.batch(of: ScopedKey(key, owner: exchange.caller?.name)) else { return respond(nil) }
+    registry.find(id) { if $0 == nil { exchange.respond(.unreadable) } else { respond($0) } }
   }
 
   /// Calls `body` with the ancestor, or with nil if there is none. The ancestor is the batch that `?inherit=` names,
@@ -219,7 +210,7 @@ final class SubmissionEndpoint {
         problem
         ?? claimRetriedTasks(of: draft, exchange, owner: batch.manifest.owner, isExclusive: choice.skipsRetried)
       if let problem {
-        refuse(exchange, head, draft, problem)
+        refuse(exchange, draft, problem)
       } else {
         log.audit(.retryBatch, batch.id.text, detail: "batch=\(draft.id.text)", by: exchange)
         accept(exchange, head, draft, head.digest)
@@ -232,29 +223,30 @@ final class SubmissionEndpoint {
     throws(Problem)
   {
     if let failure = journal.engine.failure { throw .noSpace(failure) }
-    if let key = head.scopedKey(of: exchange) {
-      switch keys[key] {
-      case .inProgress?: throw .keyInUse
-      case .accepted(let digest, let id)?: return handleReusedKey(exchange, head, with: digest, of: id)
-      case .deleted?: throw .batchGone(key.text)
-      // The key looks unused, but reject it if a database failover lost its batch, whose tasks may have run.
-      case nil: try keys.lost.check(key)
+    try keys.performOnce(exchange, head, in: .submissions) { [self] original in
+      registry.find(original.destination) { [self] batch in
+        guard let batch else { return exchange.respond(.unreadable) }
+        respondAccepted(exchange, head, batch, status: 200)
       }
+    } perform: { reservation throws(Problem) in
+      try batchQuota.admitBatch(of: exchange.caller)
+      let draft = creator.makeDraft()
+      draft.options = head.options
+      draft.reservation = reservation
+      read(draft)
     }
-    try batchQuota.admitBatch(of: exchange.caller)
-    if let key = head.scopedKey(of: exchange) { keys.reserve(key) }
-    let draft = creator.makeDraft()
-    draft.options = head.options
-    read(draft)
   }
 
   // MARK: Accepting or rejecting a submission
 
   /// Rejects a submission. The response is sent only after the draft is deleted from disk, because the client may
   /// resubmit as soon as it learns that nothing was stored.
-  func refuse(_ exchange: HTTPExchange, _ head: SubmissionHead, _ draft: BatchDraft, _ problem: Problem) {
+  func refuse(_ exchange: HTTPExchange, _ draft: BatchDraft, _ problem: Problem) {
     forget(draft)
-    journal.drop(draft.id) { [self] in respond(exchange, head, problem) }
+    journal.drop(draft.id) { [reservation = draft.reservation] in
+      reservation?.release()
+      exchange.respond(problem)
+    }
   }
 
   /// Removes the retry registration and the secrets of a draft that will not become a batch.
@@ -263,16 +255,10 @@ final class SubmissionEndpoint {
     secrets.erase(draft.id)
   }
 
-  /// Responds with an error, and frees the idempotency key so that the client can use it again.
-  private func respond(_ exchange: HTTPExchange, _ head: SubmissionHead, _ problem: Problem) {
-    if let key = head.scopedKey(of: exchange) { keys.release(key) }
-    exchange.respond(problem)
-  }
-
   /// Stores the secrets and then commits the batch, so that an accepted batch never lacks its secrets.
   func accept(_ exchange: HTTPExchange, _ head: SubmissionHead, _ draft: BatchDraft, _ digest: BodyDigest) {
     secrets.store(draft.options.secrets, for: draft.id) { [self] failure in
-      if let failure { return refuse(exchange, head, draft, .secretsNotStored(failure)) }
+      if let failure { return refuse(exchange, draft, .secretsNotStored(failure)) }
       commit(exchange, head, draft, digest)
     }
   }
@@ -316,9 +302,10 @@ final class SubmissionEndpoint {
       }
     } catch {
       pools.release(claimed)
-      return refuse(exchange, head, draft, error)
+      return refuse(exchange, draft, error)
     }
     creator.commit(draft, as: manifest) { [self, claimed, resultPool] created in
+      draft.reservation?.release()
       if case .success(let batch) = created { pools.begin(batch) }
       pools.release(claimed)
       if let resultPool { pools.endClaim(toFeed: resultPool) }
@@ -329,7 +316,7 @@ final class SubmissionEndpoint {
         }
       case .failure(let problem):
         forget(draft)
-        respond(exchange, head, problem)
+        exchange.respond(problem)
       }
     }
   }
@@ -358,19 +345,5 @@ final class SubmissionEndpoint {
       return exchange.respond(status: status, headers: ["Location": location], json: document)
     }
     results.follow(batch, exchange, headers: ["Location": location])
-  }
-
-  /// Handles a reused idempotency key. An identical submission gets its existing batch, and a different one is
-  /// rejected.
-  private func handleReusedKey(
-    _ exchange: HTTPExchange, _ head: SubmissionHead, with digest: BatchManifest.Digest, of id: UUIDv7
-  ) {
-    head.compareBody(of: exchange, with: digest) { [self] isSame in
-      guard isSame else { return exchange.respond(.keyReused) }
-      registry.find(id) { [self] batch in
-        guard let batch else { return exchange.respond(.unreadable) }
-        respondAccepted(exchange, head, batch, status: 200)
-      }
-    }
   }
 }

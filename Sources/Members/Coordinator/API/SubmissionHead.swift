@@ -55,6 +55,8 @@ struct SubmissionHead {
       guard !key.isEmpty, key.utf8.count <= CoordinatorLimits.maxIdempotencyKeyBytes else {
         throw .badRequest("Idempotency-Key must be 1 to \(CoordinatorLimits.maxIdempotencyKeyBytes) bytes.")
       }
+      // Decoding replaces invalid bytes, which would turn different keys into one.
+      guard headers.isUTF8("Idempotency-Key") else { throw .badRequest("Idempotency-Key must be valid UTF-8.") }
       return key
     }
   }
@@ -97,17 +99,14 @@ struct SubmissionHead {
     return digest
   }
 
-  /// Reads the body of a request whose idempotency key was used before, and reports whether it matches the earlier
-  /// request's digest.
-  func compareBody(
-    of exchange: HTTPExchange, with digest: BatchManifest.Digest, _ then: @escaping (_ isSame: Bool) -> Void
-  ) {
+  /// Reads the body of a request only for its digest. Responds with an error instead if the body is cut or invalid.
+  func readDigest(of exchange: HTTPExchange, _ then: @escaping (BatchManifest.Digest) -> Void) {
     var actual = self.digest
     DecodedBody(exchange, coding).read { event in
       switch event {
       case .chunk(let bytes): actual.update(bytes[...])
       case .failed(let error): exchange.respond(error)
-      case .end: then(actual.value == digest)
+      case .end: then(actual.value)
       }
     }
   }

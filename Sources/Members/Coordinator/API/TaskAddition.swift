@@ -13,9 +13,10 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 protocol AdditionTarget {
-  /// The `Location` header and the JSON body of a successful response.
-  typealias Accepted = (location: String, document: [UInt8])
+  /// The batch that has stored the tasks, and the indexes that they got there.
+  typealias Accepted = (batch: UUIDv7, receipt: TaskReceipt?)
 
+  var keyScope: KeyScope { get }
   /// The target's task defaults, as JSON. The request's own defaults take precedence.
   var defaults: [UInt8]? { get }
   /// The batch whose secrets the tasks will use. Nil if it is not in memory, and the target rejects tasks.
@@ -35,12 +36,28 @@ protocol AdditionTarget {
   ///
   /// - Parameter request: the footprint of the part of the request that was read.
   func didRefuse(_ request: Footprint, with problem: Problem)
-  /// Releases the idempotency key of a rejected request, so that the client can use it again.
-  func release(key: ScopedKey)
+  /// The JSON body of a successful response.
+  func document(_ accepted: Accepted) -> [UInt8]
 }
 
 extension AdditionTarget {
   func didRefuse(_ request: Footprint, with problem: Problem) {}
+
+  /// Reads the request's tasks and adds them, or responds with the receipt of an earlier request with the same key.
+  func serve(
+    _ exchange: HTTPExchange, _ head: SubmissionHead, _ keys: IdempotencyKeys, _ admission: TaskAddition.Admission
+  ) throws(Problem) {
+    do {
+      try keys.performOnce(exchange, head, in: keyScope) {
+        exchange.respond(json: document(($0.destination, $0.receipt)))
+      } perform: { reservation throws(Problem) in
+        try TaskAddition(exchange, head, reservation, to: self, admission).start()
+      }
+    } catch {
+      didRefuse(.zero, with: error)
+      throw error
+    }
+  }
 }
 
 /// One request that adds tasks to an `AdditionTarget`. The tasks are buffered in memory, so an invalid request stores
@@ -75,6 +92,7 @@ final class TaskAddition: SubmissionReceiver {
   let draft: TaskDraft
   private let exchange: HTTPExchange
   private var head: SubmissionHead
+  private let reservation: IdempotencyKeys.Reservation?
   private let target: any AdditionTarget
   private let admission: Admission
   private let buffer: TaskBuffer
@@ -89,11 +107,13 @@ final class TaskAddition: SubmissionReceiver {
   }
 
   /// - Throws: if the defaults are invalid, or if the request would be rejected regardless of its body.
-  init(_ exchange: HTTPExchange, _ head: SubmissionHead, to target: some AdditionTarget, _ admission: Admission)
-    throws(Problem)
-  {
+  fileprivate init(
+    _ exchange: HTTPExchange, _ head: SubmissionHead, _ reservation: IdempotencyKeys.Reservation?,
+    to target: some AdditionTarget, _ admission: Admission
+  ) throws(Problem) {
     self.exchange = exchange
     self.head = head
+    self.reservation = reservation
     self.target = target
     self.admission = admission
     let buffer = TaskBuffer()
@@ -108,14 +128,11 @@ final class TaskAddition: SubmissionReceiver {
     }
     draft.defaults = try Self.defaults(head.options.defaults, over: target.defaults)
     self.head.options.defaults = draft.defaults
-    if let problem = rejection {
-      target.didRefuse(.zero, with: problem)
-      throw problem
-    }
+    if let problem = rejection { throw problem }
     try admission.check(head.options.secrets, for: target)
   }
 
-  func start() { SubmissionReader(exchange, head, for: self).start() }
+  fileprivate func start() { SubmissionReader(exchange, head, for: self).start() }
 
   private static func defaults(_ own: TaskFields?, over target: [UInt8]?) throws(Problem) -> TaskFields? {
     guard let target else { return own }
@@ -143,15 +160,17 @@ final class TaskAddition: SubmissionReceiver {
   func accept(_ digest: BodyDigest) {
     if let problem = rejection { return refuse(problem) }
     // Store the idempotency key and digest with the tasks, so that a repeated request is recognized.
-    buffer.offer.addition = head.scopedKey(of: exchange).map { BatchManifest.Addition($0, digest: digest.value) }
+    buffer.offer.addition = reservation?.addition(of: digest)
     admission.quota.reserve(buffer.footprint)
     target.add(Swift.exchange(&buffer.offer, with: TaskOffer())) { [self] result in
       admission.quota.release(buffer.footprint)
       switch result {
       case .failure(let problem): refuse(problem)
-      case .success(let (location, document)):
+      case .success(let accepted):
         releaseBuffer()
-        exchange.respond(status: 202, headers: ["Location": location], json: document)
+        let scope = target.keyScope
+        reservation?.bind(digest, in: scope, destination: accepted.batch, receipt: accepted.receipt)
+        exchange.respond(status: 202, headers: ["Location": scope.path], json: target.document(accepted))
       }
     }
   }
@@ -159,7 +178,7 @@ final class TaskAddition: SubmissionReceiver {
   func refuse(_ problem: Problem) {
     releaseBuffer()
     target.didRefuse(buffer.footprint, with: problem)
-    if let key = head.scopedKey(of: exchange) { target.release(key: key) }
+    reservation?.release()
     exchange.respond(problem)
   }
 

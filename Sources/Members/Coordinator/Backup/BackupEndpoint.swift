@@ -47,7 +47,7 @@ final class BackupEndpoint {
     exchange.startStream(status: 200, headers: headers)
     exchanges[ObjectIdentifier(exchange)] = exchange
     exchange.onAbort { [self] in exchanges[ObjectIdentifier(exchange)] = nil }
-    let snapshot = JournalSnapshot(of: journal, registry, pools, queues.deadLetters)
+    let snapshot = JournalSnapshot(of: journal, registry, pools, queues)
     send(BackupSource(snapshot, in: directory, at: WallClock.now), to: exchange, on: thread)
   }
 

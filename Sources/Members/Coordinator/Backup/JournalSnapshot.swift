@@ -27,7 +27,7 @@ struct JournalSnapshot: Sendable {
   /// Pools that are not served because a batch that may use them is unreadable.
   let withheldPools: [UUIDv7]
 
-  init(of journal: Journal, _ registry: BatchRegistry, _ pools: PoolRegistry, _ deadLetters: DeadLetterStore) {
+  init(of journal: Journal, _ registry: BatchRegistry, _ pools: PoolRegistry, _ queues: QueueRegistry) {
     let engine = journal.engine
     func entry(_ id: UUIDv7, _ kinds: [LogID.Kind], isRequired: Bool) -> Entry {
       var lengths: [LogID.Kind: Int] = [:]
@@ -38,15 +38,18 @@ struct JournalSnapshot: Sendable {
       }
       return Entry(id: id, lengths: lengths, isRequired: isRequired)
     }
-    let batches = registry.all.map { batch in
+    // Running batches come first, because a busy queue may delete its open segment within seconds.
+    let batches = (registry.all.filter { $0.outcome == nil } + registry.all.filter { $0.outcome != nil }).map { batch in
       entry(batch.id, [.tasks, .results, .ended], isRequired: batch.outcome == nil && !batch.manifest.pools.isEmpty)
     }
     // Copy a queue's dead letter logs (its failed tasks) before its batches. Such a log is deleted after its batch, and
     // restoring the batch without the log would bring back failures that were already retried.
-    let deadLetters = deadLetters.all.map { entry($0.id, [.items, .uses], isRequired: false) }
+    let queueLogs = (queues.deadLetters.all.map(\.id) + queues.keyLogs.all.map(\.id)).map {
+      entry($0, [.items, .uses], isRequired: false)
+    }
     entries =
       pools.all.map { entry($0.id, [.items, .uses], isRequired: true) } + batches.filter(\.isRequired)
-      + deadLetters + batches.filter { !$0.isRequired }
+      + queueLogs + batches.filter { !$0.isRequired }
     evicted = registry.evictedIDs
     unreadablePaths = journal.unreadablePaths
     withheldPools = pools.withheld

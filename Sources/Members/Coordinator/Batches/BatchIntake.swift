@@ -4,7 +4,7 @@ import Loop
 import Net
 
 /// Accepts more tasks for an open batch (one that can grow after its submission) until it is closed. It forwards these
-/// requests to the journal's state machine and tracks their idempotency keys.
+/// requests to the journal's state machine.
 ///
 /// Guarded by: the loop's thread.
 final class BatchIntake: @unchecked Sendable {
@@ -14,34 +14,18 @@ final class BatchIntake: @unchecked Sendable {
   private let loop: EventLoop
   /// Called when the batch stops accepting tasks.
   var onStopped: () -> Void = {}
-  /// The idempotency keys of requests that added tasks. Empty if the batch belongs to a queue, because the queue tracks
-  /// them.
-  private(set) var keys: AdditionKeys
   /// The indexes of the tasks that became durable most recently. It is valid in a request's completion handler, because
   /// the state machine completes each request before it publishes further tasks.
-  private(set) var latestReceipt: TaskReceipt?
+  var latestReceipt: TaskReceipt?
 
-  /// - Parameter additions: the requests to add tasks that an earlier coordinator accepted.
-  init(_ batch: BatchRecord, _ writer: JournalWriter, on loop: EventLoop, additions: [BatchManifest.Addition] = []) {
+  init(_ batch: BatchRecord, _ writer: JournalWriter, on loop: EventLoop) {
     id = batch.id
     self.batch = batch
     self.writer = writer
     self.loop = loop
-    keys = AdditionKeys(batch.manifest.kind.isSegment ? [] : additions)
   }
 
   var state: IntakeState { writer.query { $0.intakeState(of: id) } }
-
-  func reserve(key: ScopedKey) { keys.reserve(key) }
-  func release(key: ScopedKey) { keys.release(key) }
-
-  /// Records that added tasks have become durable.
-  ///
-  /// - Parameter addition: the idempotency key and digest of the request that added them, if it had a key.
-  func recordAccepted(_ receipt: TaskReceipt, under addition: BatchManifest.Addition?) {
-    latestReceipt = receipt
-    if let addition, !batch.manifest.kind.isSegment { keys.recordAccepted(addition) }
-  }
 
   /// Adds a group of tasks atomically. Calls `completion` with nil once they are durable, or with an error if none was
   /// stored.

@@ -138,6 +138,7 @@ final class BatchRetention: BatchObserver {
   func resize(freeBytes: Int) {
     let unwritten = journal.engine.pendingBytes + journal.writer.machine.queued.bytes
     limit = StorageLimit(keepBytes: policy.bytes, journalBytes: journal.byteCount - unwritten, freeBytes: freeBytes)
+    keys.additions.storageLimit = limit
   }
 
   /// Deletes used-up pools and ended batches as needed, and returns whether another batch or result fits `--keep`.
@@ -183,7 +184,7 @@ final class BatchRetention: BatchObserver {
     let expired = queue.takeExpired(before: oldestEnd, count: limit, at: now, usage(of:))
     for id in expired { registry.remove(id) }
     logDropped(expired.count, "they are older than --keep allows")
-    return expired.count + keys.deleteExpired(upTo: limit - expired.count, oldestEnd: oldestEnd) == limit
+    return keys.deleteExpired(upTo: limit - expired.count, oldestEnd: oldestEnd)
   }
 
   private func logDropped(_ count: Int, _ reason: @autoclosure () -> String) {

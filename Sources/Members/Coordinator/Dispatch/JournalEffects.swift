@@ -65,7 +65,7 @@ final class JournalEffects: @unchecked Sendable {
 
   private func publish(_ tasks: JournalMachine.PublishedTasks, of batch: BatchRecord) {
     if tasks.hasIDs { batch.manifest.hasIDs = true }
-    batch.intake?.recordAccepted(tasks.receipt, under: tasks.addition)
+    batch.intake?.latestReceipt = tasks.receipt
     // Report to the feeder, which builds tasks from pool items, which items the new tasks took.
     batch.feeder?.tasksCommitted(tasks.taken, first: tasks.indexes.lowerBound)
     batch.grow(by: tasks.indexes.count)

@@ -197,8 +197,7 @@ extension BatchJournal {
     _ visit: @escaping (BatchManifest.Addition) -> Void, then: @escaping (_ isComplete: Bool) -> Void
   ) {
     LogWalk(engine, tasks) { record, _ in
-      guard case .accepted(_, let json) = record, let value = try? JSONValue.parse(json) else { return }
-      if let addition = BatchManifest(value)?.addition { visit(addition) }
+      if case .accepted(_, let json) = record, let addition = BatchManifest.Addition(json) { visit(addition) }
     }.start(then)
   }
 

@@ -28,7 +28,7 @@ final class JournalWriter {
   var onResultsAppended: () -> Void = {}
   /// Called when the submission of a batch has become durable.
   var onAccepted: (BatchManifest) -> Void = { _ in }
-  var onItemsAdded: (_ pool: UUIDv7, _ count: Int, ItemOrigin?) -> Void = { _, _, _ in }
+  var onItemsAdded: (_ pool: UUIDv7, _ count: Int) -> Void = { _, _ in }
   var onPoolClosed: (UUIDv7) -> Void = { _ in }
   /// Receives the effects that concern running batches.
   var onEffect: (JournalMachine.Effect) -> Void = { _ in }
@@ -99,7 +99,7 @@ final class JournalWriter {
       engine.drop(id) { [weak self] in self?.feed(.erased(erasure)) }
     case .acknowledge(let request, let refusal): completions.removeValue(forKey: request)?(refusal)
     case .publish(_, .batch(let manifest, _)): onAccepted(manifest)
-    case .publish(let pool, .items(let count, let origin)): onItemsAdded(pool, count, origin)
+    case .publish(let pool, .items(let count)): onItemsAdded(pool, count)
     case .publish(let pool, .poolClosed): onPoolClosed(pool)
     default: onEffect(effect)
     }

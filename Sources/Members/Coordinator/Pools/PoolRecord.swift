@@ -23,6 +23,8 @@ final class PoolRecord {
   var wasFed = false
   /// Whether any batch has ever used this pool as a source of items.
   var wasTaken = false
+  /// Whether a request with an idempotency key has ever added items.
+  var hasKeys = false
   /// When the pool was first found to be closed, empty and unused. The unit is milliseconds of cumulative uptime (the
   /// total time that coordinators have run on this journal).
   var usedUpSince: Int64?

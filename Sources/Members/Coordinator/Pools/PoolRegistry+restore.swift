@@ -31,8 +31,8 @@ extension PoolRegistry {
     // `resultsThrough` has an entry for each batch that has delivered results to the pool.
     pool.wasFed = !recovery.resultsThrough.isEmpty
     pool.wasTaken = taken.contains(manifest.id)
-    // Restore the idempotency keys of the requests that added items.
-    idempotencyKeys[manifest.name] = AdditionKeys(recovery.additions)
+    pool.hasKeys = !recovery.additions.isEmpty
+    for addition in recovery.additions { keys.restore(addition, in: .batchOrPool(pool.id), destination: pool.id) }
     register(pool, recovery.pool())
   }
 

@@ -18,6 +18,7 @@ final class PoolRegistry: @unchecked Sendable {
   let loop: EventLoop
   let journal: Journal
   let log: Log
+  let keys: AdditionKeys
   private let registry: BatchRegistry
   private let dispatcher: Dispatcher
   /// Knows which pools may be out of date because this coordinator runs on a stale copy of the journal.
@@ -30,8 +31,6 @@ final class PoolRegistry: @unchecked Sendable {
   var deliveries: [UUIDv7: ResultDelivery] = [:]
   /// How long items are held back before they return to their pool, after their task failed without side effects.
   var itemBackoff = CoordinatorLimits.itemReturnDelay
-  /// The idempotency keys of the requests that added items, by pool name.
-  var idempotencyKeys: [String: AdditionKeys] = [:]
   /// The inputs that `feed` has yet to pass to the machine.
   private var inputs: [PoolMachine.Input] = []
   /// Whether `feed` is running. A reentrant call only queues its input.
@@ -54,8 +53,9 @@ final class PoolRegistry: @unchecked Sendable {
 
   init(
     dispatcher: Dispatcher, registry: BatchRegistry, retention: BatchRetention, journal: Journal, fencing: Fencing,
-    loop: EventLoop, log: Log
+    keys: AdditionKeys, loop: EventLoop, log: Log
   ) {
+    self.keys = keys
     self.dispatcher = dispatcher
     self.registry = registry
     self.fencing = fencing
@@ -66,7 +66,7 @@ final class PoolRegistry: @unchecked Sendable {
     dispatcher.onInputHandled = { [unowned self] in scheduleRefill() }
     retention.dropUsedUpPool = { [unowned self] in dropUsedUp(since: nil) }
     retention.hasUsedUpPool = { [unowned self] in byName.values.contains(where: isUsedUp) }
-    journal.writer.onItemsAdded = { [weak self] in self?.itemsAdded($1, to: $0, $2) }
+    journal.writer.onItemsAdded = { [weak self] in self?.itemsAdded($1, to: $0) }
     journal.writer.onPoolClosed = { [weak self] in self?.feed(.poolClosed($0)) }
   }
 
@@ -116,7 +116,7 @@ final class PoolRegistry: @unchecked Sendable {
   func remove(_ pool: PoolRecord, _ then: @escaping () -> Void = {}) {
     byName[pool.name] = nil
     byID[pool.id] = nil
-    idempotencyKeys[pool.name] = nil
+    keys.remove(.batchOrPool(pool.id))
     feed(.poolRemoved(pool.id))
     journal.writer.feed(.removePool(pool.id, journal.writer.request { _ in then() }))
   }
@@ -147,26 +147,11 @@ final class PoolRegistry: @unchecked Sendable {
   }
 
   /// Called when added items have become durable.
-  private func itemsAdded(_ count: Int, to id: UUIDv7, _ origin: ItemOrigin?) {
+  private func itemsAdded(_ count: Int, to id: UUIDv7) {
     guard let pool = byID[id] else { return }
-    // `.call` means that a client's request added the items. Remember its idempotency key.
-    if case .call(let addition)? = origin {
-      idempotencyKeys[pool.name, default: AdditionKeys([])].recordAccepted(addition)
-    }
     // The first addition can decide the pool's mode, so pass that on to the machine.
     if state(of: pool).use != pool.use { feed(.use(pool.id, pool.use)) }
     feed(.itemsAdded(pool.id, count))
-  }
-
-  /// The state of an idempotency key for adding items to the named pool, or nil if the key is unused.
-  func use(ofKey key: ScopedKey, _ name: String) -> AdditionKeys.Use? { idempotencyKeys[name]?[key] }
-  /// Marks an idempotency key as in use while its request adds items to the named pool.
-  func reserve(key: ScopedKey, _ name: String) { idempotencyKeys[name, default: AdditionKeys([])].reserve(key) }
-  /// Ends the reservation made by `reserve(key:_:)`.
-  func release(key: ScopedKey, _ name: String) {
-    idempotencyKeys[name]?.release(key)
-    // Leave no entry for a pool that was never created.
-    if idempotencyKeys[name]?.isEmpty == true { idempotencyKeys[name] = nil }
   }
 
   // MARK: Batches

@@ -140,8 +140,7 @@ extension PoolRegistry {
 
   /// Whether `renewIfUsedUp` would remove the pool.
   private func isRenewable(_ pool: PoolRecord) -> Bool {
-    // The pool must have no idempotency keys, so its entry must be nil or empty.
-    pool.wasFed && idempotencyKeys[pool.name]?.isEmpty != false && isUsedUp(pool)
+    pool.wasFed && !pool.hasKeys && isUsedUp(pool)
   }
 
   /// Whether items in `pool` can reach one of the pools named in `targets`, through any chain of batches. The batches

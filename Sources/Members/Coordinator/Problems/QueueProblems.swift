@@ -9,7 +9,7 @@ import JSON
 struct QueueProblems {
   /// Why a queue rejects new tasks, as shown in the `cause` field of a `queue_full` problem. `explain` describes each
   /// case.
-  private enum Shortage: String { case unacknowledged, unfinished, segments, storage }
+  private enum Shortage: String { case unacknowledged, unfinished, segments, storage, keys }
 
   /// How long the warning stays after dead letters were dropped.
   private static let dropWarningDuration = Duration.seconds(3_600)
@@ -17,8 +17,10 @@ struct QueueProblems {
   private let queues: QueueRegistry
   private let retention: BatchRetention
   private let quota: AdditionQuota
+  private let keys: AdditionKeys
 
-  init(queues: QueueRegistry, retention: BatchRetention, quota: AdditionQuota) {
+  init(queues: QueueRegistry, retention: BatchRetention, quota: AdditionQuota, keys: AdditionKeys) {
+    self.keys = keys
     self.queues = queues
     self.retention = retention
     self.quota = quota
@@ -49,7 +51,8 @@ struct QueueProblems {
     }
     if queue.lacksSegment { return .segments }
     // Check whether the storage quota would admit the next request that the queue expects.
-    return quota.admits(queue.backpressure.expectedRequest(at: now), heldBytes: queue.heldBytes) ? nil : .storage
+    guard quota.admits(queue.backpressure.expectedRequest(at: now), heldBytes: queue.heldBytes) else { return .storage }
+    return queue.backpressure.isRefusing(at: now) && keys.refuses(.queue(queue.membership.queue)) ? .keys : nil
   }
 
   private func queueFullProblem(
@@ -57,13 +60,13 @@ struct QueueProblems {
   ) -> ClusterProblem {
     var problem = ClusterProblem(
       .queueFull, .warning, of: subject, key: queue.membership.queue,
-      message: "queue \(queue.name) refuses additions: \(Self.explain(shortage, of: queue, storageAdvice))"
+      message: "queue \(queue.name) refuses additions: \(explain(shortage, of: queue, storageAdvice))"
     ) { $0.member("cause", shortage.rawValue) }
     problem.progressAt = queue.backpressure.acceptedAt
     return problem
   }
 
-  private static func explain(_ shortage: Shortage, of queue: QueueRecord, _ storageAdvice: [String]) -> String {
+  private func explain(_ shortage: Shortage, of queue: QueueRecord, _ storageAdvice: [String]) -> String {
     let limit = queue.storageLimit
     return switch shortage {
     case .unacknowledged:
@@ -74,6 +77,7 @@ struct QueueProblems {
         + QueueProblem.oldestSegmentHint(of: queue)
     case .segments:
       "too many of its segments still have tasks. Let them finish; \(QueueProblem.oldestSegmentHint(of: queue))"
+    case .keys: keys.shortage
     case .storage:
       "running or unread batches, pools and queues fill the storage"
         .adding(storageAdvice + ["Let running ones finish or cancel them, or \(limit.remedy)"])

@@ -69,10 +69,10 @@ enum QueueProblem {
   }
 
   static func overQuota(_ queue: QueueRecord, _ quota: AdditionQuota) -> Problem {
-    let acknowledge = queue.unacknowledgedBytes == nil ? "" : "acknowledge this queue's results, and "
+    let hasConsumers = queue.unacknowledgedBytes != nil
     return quota.refusal(
       instance: "/queues/\(queue.name)",
-      fix: "\(acknowledge)wait up to ten minutes for its last closed segment to expire")
+      fix: hasConsumers ? "acknowledge this queue's results" : "add fewer tasks in each request")
   }
 
   private static let delayedTasksHint =

@@ -29,7 +29,7 @@ final class QueueRecord: BatchFollower {
   /// The queue's identity and options, taken from the first segment that was found.
   let membership: QueueMembership
   let owner: String?
-  let idempotencyKeys: QueueKeys
+  let keys: QueueKeys
   let deadLetters: DeadLetters
   private(set) var chain: QueueChain
   /// Tracks the requests to add tasks that this queue has refused or accepted.
@@ -65,7 +65,8 @@ final class QueueRecord: BatchFollower {
   private var consumers: [ObjectIdentifier: any QueueConsumer] = [:]
 
   init(
-    _ membership: QueueMembership, owner: String?, _ factory: SegmentFactory, _ store: DeadLetterStore,
+    _ membership: QueueMembership, owner: String?, _ factory: SegmentFactory, _ keys: QueueKeys,
+    _ store: DeadLetterStore,
     _ copier: DeadLetterCopier, dispatcher: Dispatcher, registry: BatchRegistry, retention: BatchRetention,
     journal: Journal, uptime: CumulativeUptime, controller: BatchController, keeper: ResultKeeper, loop: EventLoop
   ) {
@@ -80,9 +81,9 @@ final class QueueRecord: BatchFollower {
     self.controller = controller
     self.keeper = keeper
     self.loop = loop
-    idempotencyKeys = QueueKeys(registry, on: loop)
+    self.keys = keys
     rotationWaiters = WaitList(on: loop)
-    deadLetters = DeadLetters(of: membership.queue, idempotencyKeys, store, copier, on: loop)
+    deadLetters = DeadLetters(of: membership.queue, keys.loader, store, copier, on: loop)
     cursorWriter = CursorWriter(controller, journal, on: loop)
     let limits = QueueChain.Limits(
       storageBytes: retention.limit.bytes, maxUnreadAge: retention.policy.ageInMilliseconds)
@@ -91,6 +92,7 @@ final class QueueRecord: BatchFollower {
       generation: .random(in: 0...UInt32.max))
     journal.ledger.add(account)
     deadLetters.onRetrySettled = { [weak self] in self?.resumeAdditions() }
+    keys.onLogged = { [weak self] in self?.releaseSegments() }
   }
 
   var name: String { membership.name }
@@ -166,7 +168,8 @@ final class QueueRecord: BatchFollower {
   /// Adds a new or restored segment. Retention keeps it until the chain releases it.
   func insert(_ id: UUIDv7, _ record: SegmentRecord) {
     let number = record.membership.number
-    chain.insert(id, number: number, kind: record.membership.kind, at: uptime.now)
+    chain.insert(id, number: number, kind: record.membership.kind)
+    keys.segmentAdded(id)
     updateHeads()
     isHandedOver = false
     if let summary = record.summary { return finish(number, summary) }
@@ -297,6 +300,7 @@ final class QueueRecord: BatchFollower {
   /// inserted.
   func start() {
     isStarted = true
+    keys.start(chain)
     deadLetters.start()
     resumeRotation()
   }
@@ -304,8 +308,7 @@ final class QueueRecord: BatchFollower {
   /// Periodic maintenance. Rotates if due, so that retention can free the segments of a queue that receives no more
   /// tasks.
   func maintain() {
-    // Retry loading the idempotency keys, in case that failed at startup.
-    deadLetters.whenReady { _ in }
+    keys.update()
     rotateIfDue()
     resumeRotation()
   }
@@ -409,17 +412,21 @@ final class QueueRecord: BatchFollower {
 
   // MARK: Retention
 
-  /// Releases the segments that the queue no longer needs, once their failed tasks are copied. With the `hold` option,
-  /// acknowledged segments are deleted. Without it, finished segments are left to normal retention (`--keep`).
+  /// Releases the segments that the queue no longer needs, once their failed tasks and keys are copied. With the
+  /// `hold` option, acknowledged segments are deleted. Without it, finished segments are left to retention (`--keep`).
   ///
   /// - Returns: whether there may be more segments to release.
   @discardableResult func releaseSegments() -> Bool {
-    guard !isDropped, hasCursors else { return false }
+    guard !isDropped else { return false }
+    keys.logClosedSegments()
+    guard hasCursors else { return false }
     let now = uptime.now
     chain.releasable(at: now).forEach(deadLetters.copier.prepareRelease)
     // Only a deletion costs disk I/O.
     let limit = chain.holdsResults ? CoordinatorLimits.maxDeletionsPerTurn : .max
-    let released = chain.release(upTo: limit, at: now, where: deadLetters.copier.mayRelease)
+    let released = chain.release(upTo: limit, at: now) { [keys, deadLetters] in
+      keys.isLogged($0.id) && deadLetters.copier.mayRelease($0)
+    }
     for id in released {
       if chain.holdsResults { registry.remove(id) } else { retention.unpin(id, isReleased: true) }
       deadLetters.store.segmentReleased(id)
@@ -431,6 +438,7 @@ final class QueueRecord: BatchFollower {
   /// Makes the queue reject further requests. `QueueRemoval` then cancels and deletes its segments.
   func markDropped() {
     isDropped = true
+    keys.stop()
     account.close()
     notifyConsumers()
   }

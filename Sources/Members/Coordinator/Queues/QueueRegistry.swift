@@ -13,6 +13,8 @@ import Net
 /// Guarded by: the loop's thread.
 final class QueueRegistry: BatchObserver {
   let deadLetters: DeadLetterStore
+  let keyLogs: KeyLogStore
+  private let keys: AdditionKeys
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
   private let retention: BatchRetention
@@ -35,7 +37,8 @@ final class QueueRegistry: BatchObserver {
   private var removals: [UUIDv7: QueueRemoval] = [:]
 
   init(
-    factory: SegmentFactory, deadLetters: DeadLetterStore, copier: DeadLetterCopier, dispatcher: Dispatcher,
+    factory: SegmentFactory, deadLetters: DeadLetterStore, copier: DeadLetterCopier, keys: AdditionKeys,
+    dispatcher: Dispatcher,
     registry: BatchRegistry, retention: BatchRetention, journal: Journal, uptime: CumulativeUptime,
     controller: BatchController, keeper: ResultKeeper, loop: EventLoop, log: Log
   ) {
@@ -51,6 +54,9 @@ final class QueueRegistry: BatchObserver {
     self.log = log
     self.deadLetters = deadLetters
     self.copier = copier
+    self.keys = keys
+    keyLogs = KeyLogStore(keys, registry, journal, log: log)
+    keys.onForgotten = { [weak self] in self?.queuesByID[$0]?.keys.prune() }
     copier.queues = self
     deadLetters.onDropped = { [weak self] in self?.reportDropped($1, of: $0, $2) }
   }
@@ -115,12 +121,18 @@ final class QueueRegistry: BatchObserver {
     queue.markDropped()
     journal.grantReserve(to: queue.unfinished)
     let removal = QueueRemoval(queue, registry, controller, on: loop) {
-      [deadLetters, id = queue.membership.queue] progress in
-      if progress == .complete { deadLetters.queueRemoved(id) }
+      [weak self, id = queue.membership.queue] progress in
+      if progress == .complete { self?.queueRemoved(id) }
       report(progress)
     }
     removals[queue.membership.queue] = removal
     removal.start()
+  }
+
+  private func queueRemoved(_ id: UUIDv7) {
+    deadLetters.queueRemoved(id)
+    keyLogs.remove(id)
+    keys.remove(.queue(id))
   }
 
   // MARK: Segments
@@ -133,7 +145,9 @@ final class QueueRegistry: BatchObserver {
     let queue =
       queuesByID[membership.queue]
       ?? QueueRecord(
-        membership, owner: record.owner, factory, deadLetters, copier, dispatcher: dispatcher, registry: registry,
+        membership, owner: record.owner, factory,
+        QueueKeys(of: membership.queue, keys, keyLogs, registry, journal, on: loop), deadLetters, copier,
+        dispatcher: dispatcher, registry: registry,
         retention: retention, journal: journal, uptime: uptime, controller: controller, keeper: keeper, loop: loop)
     queuesByID[membership.queue] = queue
     // A segment number is reused if its batch is unreadable. Once that batch is repaired, two segments have the same
@@ -168,6 +182,13 @@ final class QueueRegistry: BatchObserver {
       queuesByID[queue.membership.queue] = nil
       removals[queue.membership.queue] = nil
     }
+  }
+
+  /// Copies what must outlive a batch that a client is about to delete. Does nothing unless it is a segment.
+  ///
+  /// - Parameter then: receives an error if the segment's idempotency keys would be lost.
+  func prepareDeletion(of batch: UUIDv7, _ then: @escaping (Problem?) -> Void) {
+    updateDeadLetters(of: batch) { [self] in locate(batch)?.queue.keys.whenLogged(batch, then) ?? then(nil) }
   }
 
   func batchErased(_ id: UUIDv7) { deadLetters.batchErased(id) }
@@ -234,10 +255,16 @@ final class QueueRegistry: BatchObserver {
         dissolve(displaced)
       }
     }
-    for queue in queuesByName.values {
-      queue.idempotencyKeys.restore(from: queue.chain)
-      queue.start()
-    }
+    keyLogs.removeOrphans(queues: Set(queuesByID.keys))
+    for queue in queuesByName.values { queue.start() }
+    loadKeys(of: Array(queuesByName.values)[...])
+  }
+
+  /// Loads one queue's keys at a time, because the keys of idle queues count toward the budget and expire too. A queue
+  /// that gets an addition does not wait for its turn.
+  private func loadKeys(of queues: ArraySlice<QueueRecord>) {
+    let remaining = queues.drop(while: \.keys.loader.isLoaded)
+    remaining.first?.keys.loader.whenLoaded { [weak self] _ in self?.loadKeys(of: remaining.dropFirst()) }
   }
 
   /// Turns a queue's segments into ordinary batches. Used when a newer queue has the same name, but nothing proves that
@@ -250,7 +277,7 @@ final class QueueRegistry: BatchObserver {
       queue.detachSegment(segment.number)
     }
     queuesByID[queue.membership.queue] = nil
-    if journal.unreadablePaths.isEmpty { deadLetters.queueRemoved(queue.membership.queue) }
+    if journal.unreadablePaths.isEmpty { queueRemoved(queue.membership.queue) }
   }
 
   func storageLimitChanged() { for queue in queuesByName.values { queue.storageLimitChanged() } }
@@ -258,7 +285,10 @@ final class QueueRegistry: BatchObserver {
   /// Shuts down. Waiting consumers get an empty page of results, because a proxy would report a closed connection as an
   /// error.
   func close() {
-    for queue in queuesByName.values { queue.endWaits() }
+    for queue in queuesByName.values {
+      queue.endWaits()
+      queue.keys.stop()
+    }
     copier.close()
     deadLetters.close()
   }

@@ -71,6 +71,7 @@ extension CoordinatorService {
       if case .running(let recovery) = batch.state, recovery.manifest?.poolJoin != nil { recovery } else { nil }
     }
     queues.deadLetters.restore(contents.pools.map(\.recovery))
+    queues.keyLogs.restore(contents.pools.map(\.recovery))
     pools.restore(
       contents.ordinaryPools, taken: contents.sourcePoolsOfEndedBatches, running,
       allBatchesAreReadable: contents.unreadable.allSatisfy { $0.kind != .batch })
@@ -89,7 +90,7 @@ extension CoordinatorService {
       registry.add(added, evicted: evicted)
     case .deleted(let key, let endedAt):
       // The batch was deleted, and only its idempotency key remains.
-      keys.remember(key.scoped, ofDeleted: batch.id, endedAt: endedAt)
+      keys.submissions.remember(key.scoped, ofDeleted: batch.id, endedAt: endedAt)
     // The database has lost the request that used this idempotency key.
     case .lost(let key, let time): keys.lost.insert(key, record: batch.id, lostAt: time)
     case .running(let recovery):
@@ -101,8 +102,10 @@ extension CoordinatorService {
         log.error("batch_damaged", ["batch": batch.id.text, "what": corruption])
       }
       registry.add(record)
-      if manifest.isOpen {
-        record.intake = BatchIntake(record, journal.writer, on: loop, additions: recovery.additions)
+      if manifest.isOpen { record.intake = BatchIntake(record, journal.writer, on: loop) }
+      // A queue loads the keys of its segments itself.
+      for addition in recovery.additions where !manifest.kind.isSegment {
+        keys.additions.restore(addition, in: .batchOrPool(batch.id), destination: batch.id)
       }
       // Nodes remember how long a batch's results log was, and a shorter log shows that this journal is a stale copy.
       // If recovery has cut off a corrupt tail, count those bytes too, so that corruption is not mistaken for

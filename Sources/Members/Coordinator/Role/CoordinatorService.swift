@@ -98,7 +98,7 @@ final class CoordinatorService: @unchecked Sendable {
 
     uptime = CumulativeUptime(on: loop)
     registry = BatchRegistry(journal: journal, loop: loop)
-    keys = IdempotencyKeys(journal: journal, uptime: uptime)
+    keys = IdempotencyKeys(journal: journal, uptime: uptime, keep: keep, memory: memory)
     retention = BatchRetention(
       keep, registry: registry, keys: keys, retries: retries, journal: journal, uptime: uptime, log: log)
     batchQuota = BatchQuota(registry: registry, retention: retention, journal: journal)
@@ -123,8 +123,8 @@ final class CoordinatorService: @unchecked Sendable {
     journalEffects = JournalEffects(
       dispatcher: dispatcher, registry: registry, writer: journal.writer, keeper: keeper, loop: loop)
     pools = PoolRegistry(
-      dispatcher: dispatcher, registry: registry, retention: retention, journal: journal, fencing: fencing, loop: loop,
-      log: log)
+      dispatcher: dispatcher, registry: registry, retention: retention, journal: journal, fencing: fencing,
+      keys: keys.additions, loop: loop, log: log)
     creator = BatchCreator(registry: registry, journal: journal, secrets: secrets, loop: loop, log: log)
     let deadLetters = DeadLetterStore(registry, journal, retention, uptime, log: log, on: loop)
     let copier = DeadLetterCopier(
@@ -133,7 +133,8 @@ final class CoordinatorService: @unchecked Sendable {
     queues = QueueRegistry(
       factory: SegmentFactory(
         creator: creator, dispatcher: dispatcher, controller: controller, secrets: secrets, journal: journal),
-      deadLetters: deadLetters, copier: copier, dispatcher: dispatcher, registry: registry, retention: retention,
+      deadLetters: deadLetters, copier: copier, keys: keys.additions, dispatcher: dispatcher, registry: registry,
+      retention: retention,
       journal: journal, uptime: uptime, controller: controller, keeper: keeper, loop: loop, log: log)
     renderer = BatchRenderer(
       dispatcher: dispatcher, registry: registry, retention: retention, retries: retries, queues: queues,

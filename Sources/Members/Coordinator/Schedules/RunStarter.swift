@@ -83,8 +83,7 @@ final class RunStarter {
 
   func decision(for schedule: ScheduleRecord, at now: Timestamp) -> Trigger.Decision {
     schedule.trigger.decide(at: now, facts(of: schedule)) { tick in
-      let key = ScopedKey(runOf: schedule, at: tick)
-      return keys[key] != nil || keys.lost.contains(key)
+      keys.isUsed(ScopedKey(runOf: schedule, at: tick))
     }
   }
 

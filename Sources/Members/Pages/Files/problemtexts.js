@@ -51,6 +51,7 @@ export const chineseProblems = {
   full_unacknowledged: "队列 {queue} 拒绝新任务：未确认的结果超过 --keep 的四分之一。请重启其消费者，或调高 --keep。`ignareo queue {queue}` 列出各游标",
   full_unfinished: "队列 {queue} 拒绝新任务：未结束的分段超过 --keep 的四分之一。请等待其任务结束，或调高 --keep",
   full_segments: "队列 {queue} 拒绝新任务：未结束的分段过多。请等待其任务结束",
+  full_keys: "队列 {queue} 拒绝带幂等键的新任务：最近十分钟的键已用完预算。请在每个请求中添加更多任务，或调高 --memory 和 --keep",
   full_storage: "队列 {queue} 拒绝新任务：存储空间已满。请运行其消费者、重试或清除死信、等待或取消运行中的批次，或调高 --keep",
   paused: "{target} 已暂停，{tasks}正在等待{reason}。运行 `{resume}` 即可继续",
   in_doubt: "{target} 已暂停，因为 {tasks}可能已经运行过{reason}",

@@ -47,7 +47,7 @@ struct BackupContents {
     }
     if needsMore == false { scanner = nil }
     switch first {
-    case .pool(let json)? where PoolManifest(json)?.holdsDeadLetters == true: totals.pools -= 1
+    case .pool(let json)? where PoolManifest(json)?.isInternal == true: totals.pools -= 1
     case .accepted(_, let json)?:
       if case .definition? = (try? JSONValue.parse(json)).flatMap(BatchManifest.init)?.kind { totals.batches -= 1 }
     default: break

@@ -40,8 +40,7 @@ struct FullStorage {
         + "and `ignareo purge` then deletes its results."
     }
     let queueSentence = queueBytes.map {
-      "Finished segments of queues hold \(Quantity.bytes($0)) of that. They stay until they are acknowledged, and the "
-        + "last one of a queue for up to ten minutes."
+      "Finished segments of queues hold \(Quantity.bytes($0)) of that. They stay until they are acknowledged."
     }
     let unread = unreadBytes > limitBytes / 64 ? ", besides \(Quantity.bytes(unreadBytes)) of unread batches" : ""
     return ["\(cause), and running batches and pools hold \(Quantity.bytes(runningBytes))\(unread).", fix]

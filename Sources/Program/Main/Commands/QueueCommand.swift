@@ -26,7 +26,7 @@ enum QueueCommand {
     details: """
       create: repeating it with the same options only replaces the values of --secret.
       add: FILE and its flags are as for `ignareo add`. It is added atomically, at most 64 MiB per call. An \
-      --idempotency-key is certain to be remembered only in the two newest batches.
+      --idempotency-key holds for at least ten minutes, and usually for days.
       results: prints one result per line (NDJSON). With --cursor it continues after the last page that was \
       processed, and acknowledges each page; a crash may repeat one page. From then on, the queue keeps the results \
       that this cursor has not read. A page is processed once the command of --exec has exited with 0, or else once \

@@ -187,7 +187,7 @@ private final class RouteExerciser: @unchecked Sendable {
     peer.send(
       "POST /batches HTTP/1.1\r\nHost: c\r\nIdempotency-Key: held\r\nContent-Type: application/x-ndjson\r\n"
         + "Content-Length: 9\r\n\r\n{")
-    try await coordinator.until { coordinator.service.keys[ScopedKey("held", owner: nil)] != nil }
+    try await coordinator.until { coordinator.service.keys.isUsed(ScopedKey("held", owner: nil)) }
     try await ask("POST", "/batches", "{}", key: "held", is: 409)
     peer.close()
   }
@@ -219,9 +219,14 @@ private final class RouteExerciser: @unchecked Sendable {
     try await ask("PUT", queue, is: 409)
     for status in [202, 200] { try await ask("POST", "\(queue)/tasks", tasks, key: "k", is: status) }
     try await sendInvalidBodies("\(queue)/tasks", key: "k")
-    let busy = ScopedKey("busy", owner: nil)
-    let lost = ScopedKey("lost", owner: nil).within(queue: "q")
-    coordinator.service.queues["q"]?.idempotencyKeys.reserve(busy)
+    let scope = KeyScope.queue(try #require(coordinator.service.queues["q"]).membership)
+    let lost = scope.qualify(ScopedKey("lost", owner: nil))
+    let peer = try await coordinator.connect()
+    defer { peer.close() }
+    peer.send(
+      "POST \(queue)/tasks HTTP/1.1\r\nHost: c\r\nIdempotency-Key: busy\r\nContent-Type: application/x-ndjson\r\n"
+        + "Content-Length: 9\r\n\r\n{")
+    try await coordinator.until { coordinator.service.keys.isUsed(scope.qualify(ScopedKey("busy", owner: nil))) }
     coordinator.service.keys.lost.insert(lost, record: try #require(UUIDv7(unknownID)), lostAt: .max)
     for (key, status) in [("busy", 409), ("lost", 410)] {
       try await ask("POST", "\(queue)/tasks", tasks, key: key, is: status)

@@ -13,7 +13,7 @@ import Testing
     lost.insert(key, record: records[0], lostAt: 10)
     lost.insert(key, record: records[1], lostAt: 20)
     try lost.check(ScopedKey("may", owner: "reports"))
-    try lost.check(key.within(pool: "p"))
+    try lost.check(KeyScope.pool(name: "p", id: nil).qualify(key))
     #expect([15, 15].map { lost.removeFirst(lostBefore: $0) } == [records[0], nil])
     #expect(throws: Problem.self) { try lost.check(key) }
     #expect(lost.removeFirst(lostBefore: 25) == records[1])

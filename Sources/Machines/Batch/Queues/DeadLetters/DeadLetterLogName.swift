@@ -27,4 +27,6 @@ package struct DeadLetterLogName: Sendable, Equatable {
 
 extension PoolManifest {
   package var holdsDeadLetters: Bool { DeadLetterLogName(name) != nil }
+  /// Whether the pool stores data of a queue, and is not shown to clients.
+  package var isInternal: Bool { holdsDeadLetters || KeyLogName(name) != nil }
 }

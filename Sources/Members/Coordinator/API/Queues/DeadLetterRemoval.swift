@@ -60,9 +60,8 @@ final class DeadLetterRemoval {
       let tasks = piece.compactMap { item, task in task.map { (item: item, task: $0) } }
       remaining += piece.count - tasks.count
       guard !tasks.isEmpty else { return next() }
-      // Load the queue's idempotency keys first, as a client's request does. Adding tasks may rotate the queue (start a
-      // new segment and close the one that holds the keys).
-      queue.idempotencyKeys.whenLoaded { [self] problem in
+      // No addition to the queue starts before its idempotency keys are loaded.
+      queue.keys.loader.whenLoaded { [self] problem in
         if let problem { refuse(tasks.count, problem, next) } else { add(tasks, of: log, to: target, admission, next) }
       }
     }

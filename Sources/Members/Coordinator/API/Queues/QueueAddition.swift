@@ -21,35 +21,15 @@ struct QueueAddition: AdditionTarget {
   func start(_ exchange: HTTPExchange, _ admission: TaskAddition.Admission) throws(Problem) {
     let head = try SubmissionHead(of: .addition, exchange)
     // The queue's idempotency keys may have to be read from the journal first.
-    queue.idempotencyKeys.whenLoaded { failure in
+    queue.keys.loader.whenLoaded { failure in
       if let failure { return exchange.respond(failure) }
-      do throws(Problem) { try start(exchange, head, admission) } catch { exchange.respond(error) }
+      // Rotate before anything can reject the request, because only a closed segment can finish and free its space.
+      queue.rotateIfDue()
+      do throws(Problem) { try serve(exchange, head, keys, admission) } catch { exchange.respond(error) }
     }
   }
 
-  private func start(_ exchange: HTTPExchange, _ head: SubmissionHead, _ admission: TaskAddition.Admission)
-    throws(Problem)
-  {
-    let key = head.scopedKey(of: exchange)
-    if let key {
-      switch queue.idempotencyKeys[key] {
-      case .inProgress?: throw .keyInUse
-      case .accepted(let earlier, let segment)?:
-        return head.compareBody(of: exchange, with: earlier.digest) { isSame in
-          guard isSame else { return exchange.respond(.keyReused) }
-          exchange.respond(json: QueueDocument(queue, dispatcher).bytes(receipt: earlier.receipt, in: segment))
-        }
-      // The key looks unused, but reject it if a database failover lost its request, whose tasks may have run.
-      case nil: try keys.lost.check(key.within(queue: queue.name))
-      }
-    }
-    // Rotate before anything can reject the request, because only a closed segment can finish and free its space.
-    queue.rotateIfDue()
-    let addition = try TaskAddition(exchange, head, to: self, admission)
-    if let key { queue.idempotencyKeys.reserve(key) }
-    addition.start()
-  }
-
+  var keyScope: KeyScope { .queue(queue.membership) }
   var defaults: [UInt8]? { queue.defaults }
   var secretsOwner: UUIDv7? { queue.current?.id }
 
@@ -69,8 +49,6 @@ struct QueueAddition: AdditionTarget {
 
   /// Adds a group of tasks atomically to the open segment, and completes once they are durable.
   func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void) {
-    // `addition` is the request's idempotency key and digest, if it has a key.
-    let addition = offer.addition
     // Tasks with a long delay go to a segment of their own kind, so that they do not keep an ordinary one from ending.
     let kind = SegmentKind(for: offer)
     var offer = Optional(offer)
@@ -83,12 +61,7 @@ struct QueueAddition: AdditionTarget {
         intake.add(offer) { problem in
           if let problem { return completion(.failure(problem)) }
           queue.backpressure.recordAcceptance(at: loop.now)
-          if var addition {
-            addition.receipt = intake.latestReceipt
-            queue.idempotencyKeys.bind(addition, to: segment)
-          }
-          let document = QueueDocument(queue, dispatcher).bytes(receipt: intake.latestReceipt, in: segment.id)
-          completion(.success(("/queues/\(queue.name)", document)))
+          completion(.success((segment.id, intake.latestReceipt)))
         }
       }
     }
@@ -100,5 +73,7 @@ struct QueueAddition: AdditionTarget {
     queue.backpressure.recordRefusal(of: request, at: loop.now)
   }
 
-  func release(key: ScopedKey) { queue.idempotencyKeys.release(key) }
+  func document(_ accepted: Accepted) -> [UInt8] {
+    QueueDocument(queue, dispatcher).bytes(receipt: accepted.receipt, in: accepted.batch)
+  }
 }

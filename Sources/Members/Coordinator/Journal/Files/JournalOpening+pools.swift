@@ -94,6 +94,6 @@ extension JournalOpening {
 }
 
 extension JournalOpening.Contents {
-  /// The pools, except for the internal ones that store a queue's dead letters (failed tasks).
-  var ordinaryPools: [JournalOpening.RecoveredPool] { pools.filter { $0.recovery.manifest?.holdsDeadLetters != true } }
+  /// The pools, except for the internal ones that store a queue's dead letters (failed tasks) or idempotency keys.
+  var ordinaryPools: [JournalOpening.RecoveredPool] { pools.filter { $0.recovery.manifest?.isInternal != true } }
 }

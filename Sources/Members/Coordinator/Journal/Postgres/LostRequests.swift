@@ -48,12 +48,12 @@ struct LostRequests: Sendable {
   /// Returns the lost requests of one batch or pool. A batch whose end is in the database has lost none.
   private func requests(of owner: UUIDv7) throws -> [Request] {
     guard storedLengths[LogID(owner, .ended)] == 0 else { return [] }
-    // The database lacks the whole batch, which has ended in the local copy. Read the manifest (the batch's metadata)
-    // from the `ended` log, because retention may already have deleted the batch's task log.
-    if storedLengths[LogID(owner, .tasks)] == 0, let ended = try directory.readEnded(owner) {
-      return submission(ended.batch.manifest)
+    let found = try requests(ofBatch: owner) + requests(ofPool: owner)
+    // If the database lacks the whole batch, and retention has deleted its task log, the `ended` log still has its key.
+    guard found.isEmpty, storedLengths[LogID(owner, .tasks)] == 0, let ended = try directory.readEnded(owner) else {
+      return found
     }
-    return try requests(ofBatch: owner) + requests(ofPool: owner)
+    return submission(ended.batch.manifest)
   }
 
   private func submission(_ manifest: BatchManifest) -> [Request] {
@@ -73,10 +73,8 @@ struct LostRequests: Sendable {
       guard let addition = manifest.addition else { return }
       // The key of an addition (a request that adds tasks) is scoped to the batch's queue if it has one, and otherwise
       // to the batch.
-      let key =
-        manifest.kind.membership.map { addition.scopedKey.within(queue: $0.name) }
-        ?? addition.scopedKey.within(batch: id)
-      found.append(Request(owner: id, key: key, digest: addition.digest))
+      let scope = manifest.kind.membership.map(KeyScope.queue) ?? .openBatch(id)
+      found.append(Request(owner: id, key: scope.qualify(addition.scopedKey), digest: addition.digest))
     }
     return found
   }
@@ -86,13 +84,26 @@ struct LostRequests: Sendable {
     var name = ""
     try scan(LogID(id, .items)) { record, isLost in
       if case .pool(let bytes) = record { name = PoolManifest(bytes)?.name ?? name }
+      if isLost, case .item(_, let bytes) = record, KeyLogName(name) != nil, let page = KeyPage(bytes) {
+        found += requests(in: page)
+      }
       // `.call` means that a client's request with an idempotency key added the items.
       guard isLost, case .itemsAccepted(_, let bytes) = record, case .call(let call)? = ItemOrigin(bytes) else {
         return
       }
-      found.append(Request(owner: id, key: call.scopedKey.within(pool: name), digest: call.digest))
+      found.append(
+        Request(owner: id, key: KeyScope.pool(name: name, id: id).qualify(call.scopedKey), digest: call.digest))
     }
     return found
+  }
+
+  /// Returns the requests in a lost page of a key log, if their segment was deleted and cannot be scanned for them. The
+  /// database may have some of them, whose repeats still get their receipts.
+  private func requests(in page: KeyPage) -> [Request] {
+    guard storedLengths[LogID(page.destination, .tasks)] == nil else { return [] }
+    return page.entries.map {
+      Request(owner: page.destination, key: ScopedKey(standingFor: $0.hash), digest: BodyDigest().value)
+    }
   }
 
   /// Passes each record of the local log to `body`, along with whether the database has lost it. Skips a log that the

@@ -28,8 +28,8 @@ final class DeadLetters {
   /// Called when no retry is between its two steps any more, so that the queue can resume a blocked rotation.
   var onRetrySettled: () -> Void = {}
   private let queue: UUIDv7
-  /// The queue's idempotency keys, which are loaded from the journal after a restart.
-  private let keys: QueueKeys
+  /// Reads the queue's idempotency keys from the journal after a restart.
+  private let keys: KeyLoader
   private let loop: EventLoop
   /// The number of retry steps (adding tasks, or settling their items) that are not durable yet.
   private var unsettledRetries = 0
@@ -38,7 +38,7 @@ final class DeadLetters {
   private var needsKeys = false
 
   init(
-    of queue: UUIDv7, _ keys: QueueKeys, _ store: DeadLetterStore, _ copier: DeadLetterCopier,
+    of queue: UUIDv7, _ keys: KeyLoader, _ store: DeadLetterStore, _ copier: DeadLetterCopier,
     on loop: EventLoop
   ) {
     self.queue = queue
@@ -80,7 +80,7 @@ final class DeadLetters {
   // MARK: Startup
 
   /// Starts loading the idempotency keys if any dead letter is pending, to complete retries that a crash interrupted.
-  /// Call this after `QueueKeys.restore`.
+  /// Call this after `QueueKeys.start`.
   func start() {
     needsKeys = store.logs(of: queue).contains { $0.index.pending > 0 }
     whenReady { _ in }

@@ -34,21 +34,19 @@ struct LostKeys {
   /// A key that was stored without an owner (`unowned`) matches every client.
   func contains(_ key: ScopedKey) -> Bool { recordCounts[key] ?? recordCounts[key.unowned] != nil }
 
-  /// Throws if the key belongs to a lost request. Usually none is lost, and the key need not be built.
-  func check(_ key: @autoclosure () -> ScopedKey) throws(Problem) {
-    guard !recordCounts.isEmpty, contains(key()) else { return }
+  /// Throws if the key was lost together with a segment of which only a key log was left.
+  func check(_ key: ScopedKey, ofDeletedSegmentIn queue: UUIDv7) throws(Problem) {
+    guard !recordCounts.isEmpty else { return }
+    for candidate in [key, key.unowned] { try check(ScopedKey(standingFor: candidate.hash(in: .queue(queue)))) }
+  }
+
+  /// Throws if the key belongs to a lost request.
+  func check(_ key: ScopedKey) throws(Problem) {
+    guard !recordCounts.isEmpty, contains(key) else { return }
     throw Problem(
       status: 410, code: "batch_gone", title: "The request with this key was lost in a database failover",
       detail: "A request with this Idempotency-Key was accepted, and its tasks may have run, but the database has lost "
         + "it in a failover or restore. Nothing was run now. Check the target, or the coordinator's `diverged-TIME` "
         + "directory, and send only the missing tasks, with another key.")
   }
-}
-
-/// All lost keys share one namespace, so a key that was used to add to a batch, queue or pool gets a prefix. The prefix
-/// cannot cause a collision, because no client's key contains a line break.
-extension ScopedKey {
-  func within(batch: UUIDv7) -> ScopedKey { ScopedKey("batch \(batch.text)\n\(text)", owner: owner) }
-  func within(queue: String) -> ScopedKey { ScopedKey("queue \(queue)\n\(text)", owner: owner) }
-  func within(pool: String) -> ScopedKey { ScopedKey("pool \(pool)\n\(text)", owner: owner) }
 }

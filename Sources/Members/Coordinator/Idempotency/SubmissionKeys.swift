@@ -18,19 +18,15 @@ struct IdempotencyKey: Sendable {
 /// exists, and at least until a day after the batch's end. All `Int64` times are milliseconds of `uptime`.
 ///
 /// Guarded by: the loop's thread.
-final class IdempotencyKeys: BatchObserver {
+final class SubmissionKeys {
   /// The state of a key.
   enum Use {
-    /// The submission is still being read.
-    case inProgress
     /// The submission was accepted. The values are the digest of its request and the ID of its batch.
     case accepted(BatchManifest.Digest, UUIDv7)
     /// The key's batch has been deleted.
     case deleted
   }
 
-  /// The keys of accepted requests that were lost in a database failover.
-  var lost = LostKeys()
   private let journal: Journal
   private let uptime: CumulativeUptime
   private var uses: [ScopedKey: Use] = [:]
@@ -46,10 +42,6 @@ final class IdempotencyKeys: BatchObserver {
   /// Returns the key's state, or nil if it is unused. A key that was stored without an owner matches every client.
   subscript(key: ScopedKey) -> Use? { uses[key] ?? uses[key.unowned] }
 
-  /// Marks the key as in use while its submission is being read.
-  func reserve(_ key: ScopedKey) { uses[key] = .inProgress }
-  func release(_ key: ScopedKey) { uses[key] = nil }
-
   /// Remembers the key of a deleted batch, whose tombstone is in the journal.
   func remember(_ key: ScopedKey, ofDeleted batch: UUIDv7, endedAt: Int64) {
     uses[key] = .deleted
@@ -57,9 +49,7 @@ final class IdempotencyKeys: BatchObserver {
   }
 
   /// Forgets up to `limit` expired keys, deletes their records from the journal, and returns their number.
-  ///
-  /// - Parameter oldestEnd: retention deletes the batches that ended before this time.
-  func deleteExpired(upTo limit: Int, oldestEnd: Int64) -> Int {
+  func deleteExpired(upTo limit: Int) -> Int {
     let now = uptime.now
     var count = 0
     while count < limit, let first = tombstones.first, first.until <= now {
@@ -68,12 +58,6 @@ final class IdempotencyKeys: BatchObserver {
       // A newer batch may have reused the key. The old batch's tombstone is deleted either way.
       if case .deleted? = uses[first.key] { uses[first.key] = nil }
       journal.engine.drop(first.batch, leavesTombstone: false) {}
-    }
-    // A lost key is remembered for as long as it would have been if its batch had not been lost.
-    let lostBefore = min(oldestEnd, now - CoordinatorLimits.idempotencyKeyRetentionMilliseconds)
-    while count < limit, let record = lost.removeFirst(lostBefore: lostBefore) {
-      count += 1
-      journal.engine.drop(record, leavesTombstone: false) {}
     }
     return count
   }
@@ -87,7 +71,7 @@ final class IdempotencyKeys: BatchObserver {
   func batchRemoved(_ removal: inout BatchRemoval) {
     guard let key = keyOfBatch.removeValue(forKey: removal.id) else { return }
     guard let endedAt = removal.endedAt, uptime.now < endedAt + CoordinatorLimits.idempotencyKeyRetentionMilliseconds
-    else { return release(key) }
+    else { return uses[key] = nil }
     remember(key, ofDeleted: removal.id, endedAt: endedAt)
     removal.leavesTombstone = true
   }

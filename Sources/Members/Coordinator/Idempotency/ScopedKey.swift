@@ -1,4 +1,6 @@
 import Batch
+import Clockwork
+import Digests
 import Net
 
 /// An idempotency key together with the client that sent it, so that clients can choose their keys independently.
@@ -16,6 +18,20 @@ struct ScopedKey: Hashable, Sendable {
   /// The same key without an owner. A stored key without an owner matches every client, because any of them may have
   /// sent it and a repeated request must not run twice.
   var unowned: ScopedKey { ScopedKey(text, owner: nil) }
+
+  /// A lost key of which only the hash is known. No client's key contains a line break.
+  init(standingFor hash: KeyEntry.Hash) { self.init("hash\n\(hash.high) \(hash.low)", owner: nil) }
+
+  /// Key logs store this hash, so its input must not change. The byte 0xff occurs in no UTF-8 text.
+  func hash(in scope: AdditionKeyTable.Scope) -> KeyEntry.Hash {
+    var input: [UInt8] = []
+    input.reserveCapacity(17 + (owner?.utf8.count ?? 0) + text.utf8.count)
+    for word in [scope.id.high, scope.id.low] { withUnsafeBytes(of: word.bigEndian) { input += $0 } }
+    input += (owner ?? "").utf8
+    input.append(0xff)
+    input += text.utf8
+    return KeyEntry.Hash(sha256: Digest.rawSHA256(input))
+  }
 }
 
 extension SubmissionHead {
@@ -25,7 +41,5 @@ extension SubmissionHead {
 }
 
 extension BatchManifest.Addition {
-  init(_ key: ScopedKey, digest: BatchManifest.Digest) { self.init(key: key.text, owner: key.owner, digest: digest) }
-
   var scopedKey: ScopedKey { ScopedKey(key, owner: owner) }
 }
