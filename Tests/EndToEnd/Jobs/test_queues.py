@@ -152,6 +152,29 @@ def test_a_repeated_addition_is_not_run_twice_across_a_rotation_and_a_restart(cl
     assert queue.segments() == [second, third]
 
 
+def test_a_slow_backup_has_the_keys_of_a_segment_that_is_acknowledged_meanwhile(cluster):
+    main = cluster(coordinator_flags=("--keep", "64MB"))
+    # A pool comes first in the archive, and this one exceeds the sockets' buffers.
+    assert post(main, "/pools/p/items?reuse=1", ["x" * 500_000] * 40)[0] == 202
+    queue, large = Queue(main, hold=True), [{"task": "echo", "args": "x" * 500_000}] * 9
+    first = queue.add(ECHO, key="a")
+    with contextlib.closing(http.client.HTTPConnection(main.url.removeprefix("http://"), timeout=TIMEOUT_S)) as backup:
+        backup.request("GET", "/backup")
+        archive = backup.getresponse()
+        queue.add(*large)
+        second = queue.add(ECHO)
+        queue.read(len(large) + 2)
+        queue.settle()
+        assert queue.page() == []
+        queue.acknowledge()
+        assert queue.segments() == [first, second]
+        pathlib.Path("backup.tar").write_bytes(archive.read())
+    until(lambda: queue.segments() == [second])
+    restore(main)
+    code, document, _ = post(main, "/queues/q/tasks", [ECHO], "a")
+    assert (code, document["batch"]) == (200, first)
+
+
 def test_a_slow_upload_delays_no_rotation(cluster):
     main = cluster(coordinator_flags=FLAGS)
     queue, body = Queue(main), json.dumps([ECHO]).encode()

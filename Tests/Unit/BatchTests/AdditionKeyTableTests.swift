@@ -83,6 +83,24 @@ import Testing
     #expect(Self.add(0..<200, to: Self.quiet, &table, at: 0) == 200 && table.count <= 330_000)
   }
 
+  @Test("young keys beyond the budget leave the margin to a quiet queue", arguments: [true, false])
+  func overrun(isLoaded: Bool) {
+    var table = Self.table(capacity: isLoaded ? 3_200 : 6_400)
+    for number in 0..<6_400 {
+      if isLoaded {
+        table.load(Self.entry(number), in: Self.busy, destination: Self.busy.id, at: 0)
+      } else {
+        table.insert(Self.entry(number), in: Self.busy, destination: Self.busy.id, at: 0)
+      }
+    }
+    var admitted = 0
+    for round in 1...3 {
+      table.budget.storageBytes = 3_200 * 32 * 8
+      admitted += Self.add(round << 20..<(round + 1) << 20, to: Self.quiet, &table, at: 0)
+    }
+    #expect((90...100).contains(admitted) && table.refuses(Self.busy, at: 0))
+  }
+
   @Test("requests in progress count toward the budget")
   func pending() {
     var table = Self.table(capacity: 1_000)
@@ -113,6 +131,8 @@ import Testing
     Self.add(0..<2_560, to: Self.busy, &table, at: 0)
     Self.add(2_560..<5_120, to: Self.busy, &table, at: 1)
     table.budget.storageBytes = 1
+    _ = table.sweep(upTo: .max, enforcesBudget: false, at: Self.tenMinutes)
+    #expect(table.count == 5_120)
     _ = table.sweep(upTo: .max, at: Self.tenMinutes)
     #expect(table.count == 2_560 && table.find(Self.entry(2_560).hash) != nil)
   }

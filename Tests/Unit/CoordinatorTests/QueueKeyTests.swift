@@ -4,6 +4,7 @@ import Foundation
 import HTTP
 import JSON
 import Loop
+import Net
 import Testing
 
 @testable import Coordinator
@@ -167,6 +168,48 @@ import Testing
         _ = queues.sweep()
         #expect(Array(queues.keyLogs.all).isEmpty)
       }
+    }
+  }
+
+  @Test("a loader that is stopped in the middle never reports the keys as loaded")
+  func stoppedLoader() async throws {
+    try await TestCoordinator.run { coordinator in
+      try await coordinator.expect(201, "PUT", "/queues/q")
+      _ = try await Self.add(Self.large, key: "k", coordinator)
+      let service = coordinator.service
+      let queue = try #require(service.queues["q"]).membership.queue
+      let loader = KeyLoader(of: queue, service.keys.additions, service.registry, on: coordinator.loop)
+      loader.select(logs: [], segments: [queue])
+      var statuses: [Int?] = []
+      loader.whenLoaded { statuses.append($0?.status) }
+      loader.stop(because: QueueProblem.draining)
+      // The reads of one log complete in order, and the scan needs two.
+      for _ in 0..<2 { try await coordinator.expect(200, "GET", "/batches/\(queue.text)/tasks/0") }
+      loader.whenLoaded { statuses.append($0?.status) }
+      #expect(statuses == [503, 503] && !loader.isLoaded)
+    }
+  }
+
+  @Test("an unreadable segment stops additions until it is purged")
+  func unreadableSegment() async throws {
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    try await TestCoordinator.run(in: directory.path, journalBytes: Self.journalBytes) { coordinator in
+      try coordinator.node("n1")
+      try await coordinator.expect(201, "PUT", "/queues/q")
+      for _ in 0..<3 { try await coordinator.expect(202, "POST", "/queues/q/tasks", Self.large) }
+      let first = try #require(coordinator.service.queues["q"]).membership.queue
+      _ = try await coordinator.done("/batches/\(first.text)")
+    }
+    try await TestCoordinator.run(in: directory.path, journalBytes: Self.journalBytes) { coordinator in
+      let queue = try #require(coordinator.service.queues["q"])
+      try await coordinator.until { queue.keys.loader.isLoaded }
+      let first = queue.membership.queue
+      try FileManager.default.removeItem(atPath: "\(directory.path)/batches/\(first.text)/tasks.log")
+      queue.keys.start(queue.chain)
+      #expect(try await Self.add(Self.small, key: "k", coordinator).status == 503)
+      try await coordinator.expect(204, "DELETE", "/batches/\(first.text)?purge=true")
+      #expect(try await Self.add(Self.small, key: "k", coordinator).status == 202)
     }
   }
 

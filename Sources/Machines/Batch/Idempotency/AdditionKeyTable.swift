@@ -44,7 +44,12 @@ package struct AdditionKeyTable: Sendable {
   /// Pages count as at least this many keys on average, which bounds their overhead.
   private static let minKeysPerPage = 8
 
-  package var budget: KeyBudget
+  package var budget: KeyBudget {
+    didSet { overrun = min(usage, max(overrun, oldValue.capacity)) }
+  }
+  /// The usage up to which young keys were loaded, or admitted under a larger budget. If that is beyond the
+  /// margin, another margin begins there, so that quiet scopes continue.
+  private var overrun = 0
   /// The age at which a queue's key is forgotten, although the budget has space for it.
   private let lifetime: Int64
   private var index: KeyIndex
@@ -109,6 +114,13 @@ package struct AdditionKeyTable: Sendable {
     let reference = PageReference(time: page.time, number: index.add(page), isLogged: true)
     scopes[scope, default: Pages()].closed.insert(reference)
     count(page.entries.count, in: scope)
+    overrun = usage
+  }
+
+  /// Adds a key that an earlier coordinator has admitted.
+  package mutating func load(_ entry: KeyEntry, in scope: Scope, destination: UUIDv7, at time: Int64) {
+    insert(entry, in: scope, destination: destination, at: time)
+    overrun = usage
   }
 
   /// Call this when a segment accepts no more additions.
@@ -151,13 +163,16 @@ package struct AdditionKeyTable: Sendable {
     if largest?.scope == scope { findLargest() }
   }
 
-  /// Frees up to `limit` pages: those of removed scopes, those beyond the budget, and those that have expired.
+  /// Frees up to `limit` pages: those of removed scopes, those beyond the budget if `enforcesBudget` is true, and
+  /// those that have expired.
   ///
   /// - Returns: whether there may be more to free.
-  package mutating func sweep(upTo limit: Int, at now: Int64) -> Bool {
+  package mutating func sweep(upTo limit: Int, enforcesBudget: Bool = true, at now: Int64) -> Bool {
     var remaining = limit
     while remaining > 0, freeGarbage() { remaining -= 1 }
-    while remaining > 0, usage > budget.capacity, let scope = largest?.scope, mayForget(in: scope, at: now) {
+    while enforcesBudget, remaining > 0, usage > budget.capacity, let scope = largest?.scope,
+      mayForget(in: scope, at: now)
+    {
       forgetOldestPage(in: scope)
       remaining -= 1
     }
@@ -175,8 +190,10 @@ package struct AdditionKeyTable: Sendable {
   private var usage: Int { max(index.count, index.pageCount * Self.minKeysPerPage) }
 
   private func hasSpace(for scope: Scope, pending: Int) -> Bool {
-    let excess = usage + pending - budget.capacity
-    return excess < 0 || scope != largest?.scope && count(in: scope) + excess * Self.marginFactor < budget.capacity
+    guard usage + pending >= budget.capacity else { return true }
+    let marginEnd = budget.capacity + budget.capacity / Self.marginFactor + 1
+    let usedMargin = usage + pending - (overrun > marginEnd ? overrun : budget.capacity)
+    return scope != largest?.scope && count(in: scope) + usedMargin * Self.marginFactor < budget.capacity
   }
 
   /// The scope that forgets its oldest page for an addition to `scope`, while the budget is reached.
@@ -206,7 +223,7 @@ package struct AdditionKeyTable: Sendable {
     }
     scopes[scope]?.keyCount -= index[number].entries.count
     if count(in: scope) == 0 { scopes[scope] = nil }
-    index.remove(number)
+    free(number)
     shrunk.insert(scope)
     if largest?.scope == scope { findLargest() }
   }
@@ -214,8 +231,13 @@ package struct AdditionKeyTable: Sendable {
   /// Frees one page of a removed scope. Returns false if there is none.
   private mutating func freeGarbage() -> Bool {
     guard let number = garbage.popLast() else { return false }
-    index.remove(number)
+    free(number)
     return true
+  }
+
+  private mutating func free(_ number: KeyIndex.PageNumber) {
+    index.remove(number)
+    overrun = min(overrun, usage)
   }
 
   private mutating func findLargest() {

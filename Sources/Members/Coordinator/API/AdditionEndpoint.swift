@@ -31,9 +31,11 @@ final class AdditionEndpoint {
     let head = try SubmissionHead(of: .addition, exchange)
     guard batch.manifest.poolJoin == nil else { throw Self.fedByPools(batch) }
     guard let intake = batch.intake else { return try addTasks(toEnded: batch, exchange, head) }
-    let target = OpenBatch(batch: batch, intake: intake, writer: journal.writer, renderer: renderer)
-    guard intake.state == .open else { return try replayResponse(exchange, head, of: batch, in: target.keyScope) }
-    try target.serve(exchange, head, keys, admission)
+    guard intake.state == .open else {
+      return try replayResponse(exchange, head, of: batch, in: .closedBatch(batch.id))
+    }
+    try OpenBatch(batch: batch, intake: intake, writer: journal.writer, renderer: renderer)
+      .serve(exchange, head, keys, admission)
   }
 
   func close(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {

@@ -19,7 +19,7 @@ final class BackupEndpoint {
   private let pools: PoolRegistry
   private let log: Log
   /// The requests whose backups are running.
-  private var exchanges: [ObjectIdentifier: HTTPExchange] = [:]
+  private var exchanges: [ObjectIdentifier: (exchange: HTTPExchange, unpin: () -> Void)] = [:]
 
   init(
     directory: JournalDirectory?, registry: BatchRegistry, queues: QueueRegistry, journal: Journal, pools: PoolRegistry,
@@ -45,8 +45,8 @@ final class BackupEndpoint {
     guard !exchange.request.methodIs("HEAD") else { return exchange.respond(status: 200, headers: headers) }
     log.audit(.backup, "self", by: exchange)
     exchange.startStream(status: 200, headers: headers)
-    exchanges[ObjectIdentifier(exchange)] = exchange
-    exchange.onAbort { [self] in exchanges[ObjectIdentifier(exchange)] = nil }
+    exchanges[ObjectIdentifier(exchange)] = (exchange, queues.pinUnloggedSegments())
+    exchange.onAbort { [self] in forget(exchange) }
     let snapshot = JournalSnapshot(of: journal, registry, pools, queues)
     send(BackupSource(snapshot, in: directory, at: WallClock.now), to: exchange, on: thread)
   }
@@ -55,7 +55,7 @@ final class BackupEndpoint {
   /// backup's snapshot may include those bytes.
   func journalChanged() {
     guard let failure = journal.engine.failure else { return }
-    for exchange in Array(exchanges.values) { fail(exchange, failure.text) }
+    for (exchange, _) in Array(exchanges.values) { fail(exchange, failure.text) }
   }
 
   /// Reads the next chunk on the background thread, and writes it to the response. Repeats once the client has read it.
@@ -85,7 +85,7 @@ final class BackupEndpoint {
   }
 
   private func finish(_ exchange: HTTPExchange, with trailer: [UInt8], after sent: Int, omitted: [String]) {
-    guard exchanges.removeValue(forKey: ObjectIdentifier(exchange)) != nil else { return }
+    guard forget(exchange) else { return }
     exchange.write(trailer)
     exchange.finish()
     log.info("backup_sent", ["bytes": "\(sent + trailer.count)", "to": "\(exchange.peer)"])
@@ -94,10 +94,15 @@ final class BackupEndpoint {
   }
 
   private func fail(_ exchange: HTTPExchange, _ cause: String) {
-    exchanges[ObjectIdentifier(exchange)] = nil
+    forget(exchange)
     log.warning(
       "backup_failed", ["cause": cause, "effect": "the client gets a truncated archive, and refuses it"])
     exchange.abort()
+  }
+
+  /// Returns false if the backup has already ended.
+  @discardableResult private func forget(_ exchange: HTTPExchange) -> Bool {
+    exchanges.removeValue(forKey: ObjectIdentifier(exchange))?.unpin() != nil
   }
 }
 

@@ -38,18 +38,16 @@ struct JournalSnapshot: Sendable {
       }
       return Entry(id: id, lengths: lengths, isRequired: isRequired)
     }
-    // Running batches come first, because a busy queue may delete its open segment within seconds.
-    let batches = (registry.all.filter { $0.outcome == nil } + registry.all.filter { $0.outcome != nil }).map { batch in
+    let batches = registry.all.map { batch in
       entry(batch.id, [.tasks, .results, .ended], isRequired: batch.outcome == nil && !batch.manifest.pools.isEmpty)
     }
     // Copy a queue's dead letter logs (its failed tasks) before its batches. Such a log is deleted after its batch, and
     // restoring the batch without the log would bring back failures that were already retried.
-    let queueLogs = (queues.deadLetters.all.map(\.id) + queues.keyLogs.all.map(\.id)).map {
-      entry($0, [.items, .uses], isRequired: false)
-    }
+    let deadLetters = queues.deadLetters.all.map { entry($0.id, [.items, .uses], isRequired: false) }
+    let keyLogs = queues.keyLogs.all.map { entry($0.id, [.items, .uses], isRequired: false) }
     entries =
       pools.all.map { entry($0.id, [.items, .uses], isRequired: true) } + batches.filter(\.isRequired)
-      + queueLogs + batches.filter { !$0.isRequired }
+      + deadLetters + batches.filter { !$0.isRequired } + keyLogs
     evicted = registry.evictedIDs
     unreadablePaths = journal.unreadablePaths
     withheldPools = pools.withheld

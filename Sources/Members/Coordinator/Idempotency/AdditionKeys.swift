@@ -45,7 +45,8 @@ final class AdditionKeys {
   /// Forgets a bounded number of keys that are no longer needed, and returns whether there may be more.
   func sweep() -> Bool {
     defer { reportForgotten() }
-    return table.sweep(upTo: CoordinatorLimits.keyPagesPerTurn, at: uptime.now)
+    // Another program may have filled the disk for a moment, so that limit displaces keys only for new ones.
+    return table.sweep(upTo: CoordinatorLimits.keyPagesPerTurn, enforcesBudget: !storageLimit.isDisk, at: uptime.now)
   }
 
   private func reportForgotten() {
@@ -55,21 +56,27 @@ final class AdditionKeys {
   // MARK: Startup
 
   /// Adds the key of an addition that an earlier coordinator accepted, unless that addition is known already.
-  func restore(_ addition: BatchManifest.Addition, in scope: Scope, destination: UUIDv7) {
+  ///
+  /// - Parameter endedAt: when the destination ended. It bounds the time of a key that was stored without one.
+  func restore(_ addition: BatchManifest.Addition, in scope: Scope, destination: UUIDv7, endedAt: Int64? = nil) {
     let hash = addition.scopedKey.hash(in: scope)
     let entry = KeyEntry(hash, fingerprint: addition.digest.fingerprint, receipt: addition.receipt)
     if let known = table.find(hash), known == (entry, destination) { return }
     makeSpace(for: scope)
-    // The clock is saved only once a minute, so a stored time may be ahead of it.
-    table.insert(entry, in: scope, destination: destination, at: min(addition.uptime ?? .max, uptime.now))
+    table.load(entry, in: scope, destination: destination, at: plausible(addition.uptime ?? endedAt ?? uptime.now))
   }
 
   /// Adds a page of a key log, and returns the time that it has in the table.
   func restore(_ page: consuming KeyPage, in scope: Scope) -> Int64 {
-    page.time = min(page.time, uptime.now)
+    page.time = plausible(page.time)
     makeSpace(for: scope)
     table.load(page, in: scope)
     return page.time
+  }
+
+  /// After a crash, a stored time may be ahead of the clock by the interval at which that is saved, but not by more.
+  private func plausible(_ time: Int64) -> Int64 {
+    min(time, uptime.now + CoordinatorLimits.retentionInterval.inNanoseconds / 1_000_000)
   }
 
   // MARK: Refusals
@@ -82,7 +89,7 @@ final class AdditionKeys {
     let limit = budget.isLimitedByMemory ? "--memory" : storageLimit.name
     let remedy = budget.isLimitedByMemory ? "raise --memory" : storageLimit.remedy
     return "an eighth of \(limit) holds \(budget.capacity.grouped) idempotency keys, and each is kept for at least "
-      + "ten minutes. Add more tasks in each request, or \(remedy)"
+      + "ten minutes. Add more in each request, or \(remedy)"
   }
 
   func refusal(instance: String) -> Problem {

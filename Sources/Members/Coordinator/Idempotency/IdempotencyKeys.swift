@@ -106,7 +106,7 @@ final class IdempotencyKeys: BatchObserver {
       return Original(fingerprint: digest.fingerprint, destination: batch, receipt: nil)
     case .endedBatch(let batch, let addition):
       return addition.map { Original(fingerprint: $0.digest.fingerprint, destination: batch, receipt: $0.receipt) }
-    case .queue, .openBatch, .pool:
+    case .queue, .openBatch, .closedBatch, .pool:
       guard let scope = scope.inTable, let (entry, destination) = additions.find(key, in: scope) else { return nil }
       return Original(fingerprint: entry.fingerprint, destination: destination, receipt: entry.receipt)
     }
@@ -114,9 +114,13 @@ final class IdempotencyKeys: BatchObserver {
 
   /// The key of the request that creates a pool needs no check, because the number of pools is bounded.
   private func makeSpace(in scope: KeyScope) throws(Problem) {
-    guard let inTable = scope.inTable, !additions.makeSpace(for: inTable, pending: reserved.count) else { return }
-    // A full disk leaves no budget, and is the cause to report.
-    throw journal.engine.failure.map { .noSpace($0) } ?? additions.refusal(instance: scope.path)
+    if case .closedBatch = scope { return }
+    guard let inTable = scope.inTable else { return }
+    // A full disk leaves no budget, and no key must be forgotten for a request that fails anyway.
+    if let failure = journal.engine.failure { throw .noSpace(failure) }
+    guard additions.makeSpace(for: inTable, pending: reserved.count) else {
+      throw additions.refusal(instance: scope.path)
+    }
   }
 
   // MARK: Retention

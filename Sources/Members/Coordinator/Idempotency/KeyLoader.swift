@@ -11,6 +11,8 @@ final class KeyLoader: @unchecked Sendable {
   /// Called for each key that belongs to a retry of dead letters. No client can send such a key, so it is not loaded.
   var onRetry: (DeadLetterKey) -> Void = { _ in }
   var onLoaded: () -> Void = {}
+  /// The segment at which the last attempt failed, if any.
+  private(set) var unreadableSegment: UUIDv7?
   private let scope: AdditionKeyTable.Scope
   private let keys: AdditionKeys
   private let registry: BatchRegistry
@@ -21,7 +23,7 @@ final class KeyLoader: @unchecked Sendable {
   private var nextPage = 0
   private var segments: ArraySlice<UUIDv7> = []
   private var isReading = false
-  private var isStopped = false
+  private var stopReason: Problem?
 
   init(of queue: UUIDv7, _ keys: AdditionKeys, _ registry: BatchRegistry, on loop: EventLoop) {
     scope = .queue(queue)
@@ -42,6 +44,7 @@ final class KeyLoader: @unchecked Sendable {
   /// Loads the keys if necessary, and then calls `body`.
   func whenLoaded(_ body: @escaping (Problem?) -> Void) {
     guard !isLoaded else { return body(nil) }
+    if let stopReason { return body(stopReason) }
     waiters.wait(body)
     load()
   }
@@ -49,17 +52,22 @@ final class KeyLoader: @unchecked Sendable {
   func load() { if !exchange(&isReading, with: true) { readNext() } }
 
   /// Call this when the queue is dropped, or the coordinator closes.
-  func stop() { isStopped = true }
+  func stop(because reason: Problem) {
+    stopReason = reason
+    waiters.resumeAll(reason)
+  }
 
   private func readNext() {
-    guard !isStopped else { return finish(.unreadable) }
+    guard stopReason == nil else { return }
+    unreadableSegment = nil
     if let log = logs.first { return read(log) }
     if let segment = segments.first { return scan(segment) }
     finish(nil)
   }
 
   private func read(_ log: KeyLog) {
-    log.read(from: nextPage, load: { [self] in isStopped ? 0 : keys.restore($0, in: scope) }) { [self] read in
+    log.read(from: nextPage, load: { [self] in stopReason == nil ? keys.restore($0, in: scope) : 0 }) { [self] read in
+      guard stopReason == nil else { return }
       guard case .success(let next) = read else { return finish(.unreadable) }
       nextPage = next ?? 0
       if next == nil { logs = logs.dropFirst() }
@@ -69,16 +77,21 @@ final class KeyLoader: @unchecked Sendable {
 
   private func scan(_ id: UUIDv7) {
     let next = { [self] (isRead: Bool) in
+      guard stopReason == nil else { return }
       // A segment that was deleted in the meantime is skipped.
-      guard isRead || !registry.contains(id) else { return finish(.unreadable) }
+      guard isRead || !registry.contains(id) else {
+        unreadableSegment = id
+        return finish(.unreadable)
+      }
       segments = segments.dropFirst()
       proceed()
     }
     registry.find(id) { [self] batch in
       guard let batch else { return next(false) }
       batch.journal.forEachAddition { [self] in
-        guard !isStopped else { return }
-        if let key = DeadLetterKey($0.key) { onRetry(key) } else { keys.restore($0, in: scope, destination: id) }
+        guard stopReason == nil else { return }
+        if let key = DeadLetterKey($0.key) { return onRetry(key) }
+        keys.restore($0, in: scope, destination: id, endedAt: batch.outcome?.uptimeAtEnd)
       } then: { isComplete in
         // Keep the batch alive: a finished batch is evicted from memory, and its logs from the journal engine, once
         // nothing refers to it.

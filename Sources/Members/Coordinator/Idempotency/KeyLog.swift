@@ -50,6 +50,8 @@ final class KeyLog {
     let offer = ItemOffer(pages.map { $0.bytes[...] }, .once, from: segment.map { .results(of: $0, through: 0) })
     PoolIntake(id: id, name: name.text, writer: writer).add(offer) { [self] failure in
       if failure == nil, let segment { segments.append(segment) }
+      // The table has these keys too, and they must not take their memory twice.
+      journal.dropCachedItems()
       then(failure)
     }
   }

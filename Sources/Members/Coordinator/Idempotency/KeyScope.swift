@@ -7,6 +7,8 @@ enum KeyScope {
   case submissions
   case queue(QueueMembership)
   case openBatch(UUIDv7)
+  /// A batch that accepts no more tasks, but still runs.
+  case closedBatch(UUIDv7)
   /// A batch that has ended keeps its keys only in its log, from which the caller has read this one's addition.
   case endedBatch(UUIDv7, found: BatchManifest.Addition?)
   /// `id` is nil if the pool does not exist yet.
@@ -16,7 +18,7 @@ enum KeyScope {
   var inTable: AdditionKeyTable.Scope? {
     switch self {
     case .queue(let membership): .queue(membership.queue)
-    case .openBatch(let id), .pool(_, let id?): .batchOrPool(id)
+    case .openBatch(let id), .closedBatch(let id), .pool(_, let id?): .batchOrPool(id)
     case .submissions, .endedBatch, .pool(_, nil): nil
     }
   }
@@ -27,7 +29,8 @@ enum KeyScope {
     switch self {
     case .submissions: key
     case .queue(let membership): ScopedKey("queue " + membership.name + "\n" + key.text, owner: key.owner)
-    case .openBatch(let id), .endedBatch(let id, _): ScopedKey("batch " + id.text + "\n" + key.text, owner: key.owner)
+    case .openBatch(let id), .closedBatch(let id), .endedBatch(let id, _):
+      ScopedKey("batch " + id.text + "\n" + key.text, owner: key.owner)
     case .pool(let name, _): ScopedKey("pool " + name + "\n" + key.text, owner: key.owner)
     }
   }
@@ -37,7 +40,7 @@ enum KeyScope {
     switch self {
     case .submissions: "/batches"
     case .queue(let membership): "/queues/\(membership.name)"
-    case .openBatch(let id), .endedBatch(let id, _): "/batches/\(id.text)"
+    case .openBatch(let id), .closedBatch(let id), .endedBatch(let id, _): "/batches/\(id.text)"
     case .pool(let name, _): "/pools/\(name)"
     }
   }

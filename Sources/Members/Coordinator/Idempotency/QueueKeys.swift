@@ -31,6 +31,8 @@ final class QueueKeys {
   private let logWaiters: WaitList
   /// The segments whose keys are not completely in a log, oldest first.
   private var unlogged: [UUIDv7] = []
+  /// The number of running backups that need each segment.
+  private var pins: [UUIDv7: Int] = [:]
   private var copy: Copy?
   private var isWriting = false
   /// False during startup, and once the queue is dropped or the coordinator closes.
@@ -63,13 +65,28 @@ final class QueueKeys {
   func segmentAdded(_ id: UUIDv7) { if isActive { unlogged.append(id) } }
 
   /// Whether the segment may be deleted without losing keys.
-  func isLogged(_ segment: UUIDv7) -> Bool { isActive && !unlogged.contains(segment) }
+  func mayRelease(_ segment: UUIDv7) -> Bool { isActive && !unlogged.contains(segment) && pins[segment] == nil }
 
-  /// Calls `body` once the keys of a segment that has ended are logged, or with the reason why they are not.
+  /// Keeps the unlogged segments from being released, and returns them for `unpin`.
+  func pinUnlogged() -> [UUIDv7] {
+    for segment in unlogged { pins[segment, default: 0] += 1 }
+    return unlogged
+  }
+
+  func unpin(_ segments: [UUIDv7]) {
+    for segment in segments { pins[segment] = pins[segment].flatMap { $0 > 1 ? $0 - 1 : nil } }
+  }
+
+  /// Calls `body` once the keys of a segment that has ended are logged, or with the reason why they are not. An
+  /// unreadable segment counts as logged, because deleting it is the only way to let its queue continue.
   func whenLogged(_ segment: UUIDv7, _ body: @escaping (Problem?) -> Void) {
-    guard isActive, unlogged.contains(segment) else { return body(nil) }
-    logWaiters.wait { [self] failure in failure.map(body) ?? whenLogged(segment, body) }
-    update()
+    guard unlogged.contains(segment) else { return body(nil) }
+    loader.whenLoaded { [self] failure in
+      if let failure { return body(loader.unreadableSegment == segment ? nil : failure) }
+      guard unlogged.contains(segment) else { return body(nil) }
+      logWaiters.wait { [self] failure in failure.map(body) ?? whenLogged(segment, body) }
+      update()
+    }
   }
 
   /// Loads the keys, logs those of closed segments, and deletes the logs that are no longer needed. It also repeats any
@@ -90,10 +107,11 @@ final class QueueKeys {
   /// Call this when the queue has forgotten keys.
   func prune() { if isActive, loader.isLoaded, !isWriting { store.prune(queue) } }
 
-  func stop() {
+  /// - Parameter reason: the response to the requests that wait for keys.
+  func stop(because reason: Problem) {
     isActive = false
-    loader.stop()
-    logWaiters.resumeAll(nil)
+    loader.stop(because: reason)
+    logWaiters.resumeAll(reason)
   }
 
   /// Whether all keys that the segment will ever have are in the table.

@@ -340,6 +340,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     }
   }
 
+  func dropCache(of log: LogID) { if let tail = tails[log] { tail.bytes.discard(before: tail.durableEnd) } }
+
   func save(uptime: Int64) { store.save(uptime: uptime) }
 
   func measureFreeBytes(_ then: @escaping (Int?) -> Void) {

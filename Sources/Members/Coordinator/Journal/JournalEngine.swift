@@ -64,6 +64,8 @@ protocol JournalEngine: AnyObject {
   ///
   /// - Returns: the length of each log; nil if a log is in use or is not entirely on disk.
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]?
+  /// Frees the recent durable bytes that stay in memory for readers, of a log that has none.
+  func dropCache(of log: LogID)
   /// Reads the manifest and outcome of a batch whose logs were released. `then` receives nil if the read fails.
   func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void)
   /// Makes a later process take data that lacks this new batch for a copy. Call this before the batch is committed.
@@ -98,6 +100,7 @@ extension JournalEngine {
 extension JournalEngine {
   var commitTimes: DurationHistogram { DurationHistogram() }
   func hasFailedToDrop(_ batch: UUIDv7) -> Bool { false }
+  func dropCache(of log: LogID) {}
   func markAsIndispensable(_ batch: UUIDv7) {}
   func grantReserve(to log: LogID) {}
   func revokeReserve(from log: LogID) {}

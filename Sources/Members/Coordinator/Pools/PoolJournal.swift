@@ -31,6 +31,8 @@ final class PoolJournal: LogIndex {
   /// Lets the pool use the disk's reserve for as long as it exists.
   func grantReserve() { for kind in [LogID.Kind.items, .uses] { engine.grantReserve(to: LogID(id, kind)) } }
 
+  func dropCachedItems() { engine.dropCache(of: itemLog) }
+
   func appended(_ chunk: LogChunk, at offset: Int) {
     offsets.addSamples(chunk, at: offset)
     account.footprint.stored += chunk.bytes.count

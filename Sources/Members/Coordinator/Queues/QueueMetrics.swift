@@ -32,7 +32,7 @@ struct QueueMetrics {
     metrics.gauge("ignareo_queue_unacknowledged_bytes", "Size of the segments that a queue holds for its consumers.") {
       sample({ $0.unacknowledgedBytes ?? 0 }, into: &$0)
     }
-    metrics.counter("ignareo_queue_refusals_total", "Additions that were refused for lack of space or segments.") {
+    metrics.counter("ignareo_queue_refusals_total", "Additions refused for lack of space, segments or key budget.") {
       sample(\.backpressure.refusals, into: &$0)
     }
     metrics.gauge("ignareo_queue_dead_letters", "Failed tasks that were neither retried nor discarded, by queue.") {

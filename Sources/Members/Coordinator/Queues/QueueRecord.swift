@@ -425,7 +425,7 @@ final class QueueRecord: BatchFollower {
     // Only a deletion costs disk I/O.
     let limit = chain.holdsResults ? CoordinatorLimits.maxDeletionsPerTurn : .max
     let released = chain.release(upTo: limit, at: now) { [keys, deadLetters] in
-      keys.isLogged($0.id) && deadLetters.copier.mayRelease($0)
+      keys.mayRelease($0.id) && deadLetters.copier.mayRelease($0)
     }
     for id in released {
       if chain.holdsResults { registry.remove(id) } else { retention.unpin(id, isReleased: true) }
@@ -438,7 +438,7 @@ final class QueueRecord: BatchFollower {
   /// Makes the queue reject further requests. `QueueRemoval` then cancels and deletes its segments.
   func markDropped() {
     isDropped = true
-    keys.stop()
+    keys.stop(because: QueueProblem.missing(name))
     account.close()
     notifyConsumers()
   }

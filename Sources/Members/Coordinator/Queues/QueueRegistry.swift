@@ -191,6 +191,20 @@ final class QueueRegistry: BatchObserver {
     updateDeadLetters(of: batch) { [self] in locate(batch)?.queue.keys.whenLogged(batch, then) ?? then(nil) }
   }
 
+  /// Keeps the segments that a backup needs: those whose idempotency keys are in no log yet, which include the open
+  /// ones. Their successors and later logs are not part of the backup.
+  ///
+  /// - Returns: a function that lets their queues release them again.
+  func pinUnloggedSegments() -> () -> Void {
+    let pins = queuesByName.values.map { (queue: $0, segments: $0.keys.pinUnlogged()) }
+    return {
+      for (queue, segments) in pins {
+        queue.keys.unpin(segments)
+        queue.releaseSegments()
+      }
+    }
+  }
+
   func batchErased(_ id: UUIDv7) { deadLetters.batchErased(id) }
 
   // MARK: Dead letters
@@ -287,7 +301,7 @@ final class QueueRegistry: BatchObserver {
   func close() {
     for queue in queuesByName.values {
       queue.endWaits()
-      queue.keys.stop()
+      queue.keys.stop(because: QueueProblem.draining)
     }
     copier.close()
     deadLetters.close()
