@@ -192,6 +192,7 @@ import Testing
       if restarts {
         logs.removeAll { KeyPage($0.bytes[...])?.time ?? 0 < table.oldestTime(in: $0.scope) ?? .max }
         table = Self.table(capacity: 3_000)
+        table.reserveCapacity(.random(in: 0...3_000, using: &random))
         for (scope, bytes) in logs { table.load(try #require(KeyPage(bytes[...])), in: scope) }
         _ = table.sweep(upTo: .max, at: now)
       }

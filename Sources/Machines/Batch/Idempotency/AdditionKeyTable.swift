@@ -109,6 +109,9 @@ package struct AdditionKeyTable: Sendable {
     if index[number].entries.count == KeyPage.capacity { close(number, in: scope) }
   }
 
+  /// Prepares an empty table for `load`, which then need not move keys between buckets.
+  package mutating func reserveCapacity(_ keyCount: Int) { index.reserveCapacity(min(keyCount, budget.capacity)) }
+
   /// Adds a page that was read from a key log.
   package mutating func load(_ page: KeyPage, in scope: Scope) {
     let reference = PageReference(time: page.time, number: index.add(page), isLogged: true)

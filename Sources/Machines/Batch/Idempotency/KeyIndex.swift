@@ -59,6 +59,11 @@ struct KeyIndex: Sendable {
     return newest.map { (self[$0.page].entries[$0.offset], self[$0.page].destination) }
   }
 
+  /// Adds the buckets for this many keys. Adding many at once is quick only while the index is empty.
+  mutating func reserveCapacity(_ keyCount: Int) {
+    while keyCount > buckets.count * Self.keysPerBucket { split() }
+  }
+
   mutating func add(_ page: KeyPage) -> PageNumber {
     let number = freeSlots.popLast() ?? slots.count
     if number == slots.count { slots.append(Slot(page: page)) } else { slots[number].page = page }
@@ -123,7 +128,7 @@ struct KeyIndex: Sendable {
     let bucket = bucket(of: entry.hash)
     slots[number].links.append(exchange(&buckets[bucket], with: address))
     count += 1
-    if count > buckets.count * Self.keysPerBucket { split() }
+    reserveCapacity(count)
   }
 
   private mutating func unlink(_ address: Address, from bucket: Int) {

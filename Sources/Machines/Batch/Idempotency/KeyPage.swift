@@ -9,7 +9,7 @@ package import Clockwork
 package struct KeyPage: Sendable, Equatable {
   package static let capacity = 256
   private static let headerBytes = 24
-  private static let entryBytes = 28
+  package static let entryBytes = 28
 
   /// The batch or pool that accepted the additions. For a queue, that is a segment.
   package let destination: UUIDv7

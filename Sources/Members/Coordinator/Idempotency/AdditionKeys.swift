@@ -55,6 +55,8 @@ final class AdditionKeys {
 
   // MARK: Startup
 
+  func reserveCapacity(_ keyCount: Int) { table.reserveCapacity(keyCount) }
+
   /// Adds the key of an addition that an earlier coordinator accepted, unless that addition is known already.
   ///
   /// - Parameter endedAt: when the destination ended. It bounds the time of a key that was stored without one.

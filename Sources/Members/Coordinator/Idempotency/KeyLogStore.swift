@@ -35,6 +35,7 @@ final class KeyLogStore {
       log.error("pool_damaged", ["pool": keyLog.name.text, "what": recovery.corruptionReports.joined(separator: "; ")])
     }
     logs = logs.mapValues { $0.sorted { $0.id < $1.id } }
+    keys.reserveCapacity(all.reduce(0) { $0 + $1.byteCount } / KeyPage.entryBytes)
   }
 
   /// Deletes the logs that a crash has left of removed queues.
