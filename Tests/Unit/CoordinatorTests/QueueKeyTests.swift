@@ -148,26 +148,21 @@ import Testing
     }
   }
 
-  @Test("a large segment without keys has a log only as long as it exists, and a small one has none")
-  func keylessSegments() async throws {
+  @Test("a segment without keys gets no log, and the next coordinator releases it without a scan")
+  func keylessSegment() async throws {
     let directory = TemporaryDirectory()
     defer { directory.remove() }
-    for (journalBytes, copies, logs) in [(Self.journalBytes, 2, 0), (16 * Self.journalBytes, 40, 1)] {
-      try await TestCoordinator.run(in: directory.path, journalBytes: journalBytes) { coordinator in
-        try coordinator.node("n1")
-        try await coordinator.expect(201, "PUT", "/queues/q\(logs)")
-        let tasks = "[\(Array(repeating: Self.large.dropFirst().dropLast(), count: copies).joined(separator: ","))]"
-        let segment = try #require(
-          await coordinator.expect(202, "POST", "/queues/q\(logs)/tasks", tasks)["batch"]?.string)
-        try await coordinator.expect(202, "POST", "/queues/q\(logs)/tasks", Self.small)
-        _ = try await coordinator.done("/batches/\(segment)")
-        let queues = coordinator.service.queues
-        try await coordinator.until { UUIDv7(segment).map(coordinator.service.retention.isPinned) == false }
-        #expect(Array(queues.keyLogs.all).count == logs)
-        try await coordinator.expect(204, "DELETE", "/batches/\(segment)?purge=true")
-        _ = queues.sweep()
-        #expect(Array(queues.keyLogs.all).isEmpty)
-      }
+    let first = try await TestCoordinator.run(in: directory.path, journalBytes: Self.journalBytes) { coordinator in
+      try coordinator.node("n1")
+      try await coordinator.expect(201, "PUT", "/queues/q")
+      for _ in 0..<3 { try await coordinator.expect(202, "POST", "/queues/q/tasks", Self.large) }
+      let first = try #require(coordinator.service.queues["q"]).membership.queue
+      try await coordinator.until { !coordinator.service.retention.isPinned(first) }
+      return first
+    }
+    #expect(Self.pools(in: directory.path).isEmpty)
+    try await TestCoordinator.run(in: directory.path, journalBytes: Self.journalBytes) { coordinator in
+      #expect(!coordinator.service.retention.isPinned(first))
     }
   }
 
@@ -194,18 +189,20 @@ import Testing
   func unreadableSegment() async throws {
     let directory = TemporaryDirectory()
     defer { directory.remove() }
-    try await TestCoordinator.run(in: directory.path, journalBytes: Self.journalBytes) { coordinator in
+    let first = try await TestCoordinator.run(in: directory.path, journalBytes: Self.journalBytes) { coordinator in
       try coordinator.node("n1")
       try await coordinator.expect(201, "PUT", "/queues/q")
       for _ in 0..<3 { try await coordinator.expect(202, "POST", "/queues/q/tasks", Self.large) }
       let first = try #require(coordinator.service.queues["q"]).membership.queue
       _ = try await coordinator.done("/batches/\(first.text)")
+      return first
     }
     try await TestCoordinator.run(in: directory.path, journalBytes: Self.journalBytes) { coordinator in
       let queue = try #require(coordinator.service.queues["q"])
       try await coordinator.until { queue.keys.loader.isLoaded }
-      let first = queue.membership.queue
-      try FileManager.default.removeItem(atPath: "\(directory.path)/batches/\(first.text)/tasks.log")
+      // The segment becomes unreadable between the recovery and the scan.
+      try FileManager.default.removeItem(atPath: "\(directory.path)/batches/\(first.text)/ended")
+      queue.keys.segmentAdded(first)
       queue.keys.start(queue.chain)
       #expect(try await Self.add(Self.small, key: "k", coordinator).status == 503)
       try await coordinator.expect(204, "DELETE", "/batches/\(first.text)?purge=true")

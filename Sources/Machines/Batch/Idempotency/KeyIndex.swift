@@ -35,12 +35,12 @@ struct KeyIndex: Sendable {
 
   var pageCount: Int { slots.count - freeSlots.count }
 
-  /// The allocated size of the entries, links, slots and buckets.
+  /// The size of the entries, links, slots and buckets, without the allocator's rounding of full pages.
   var byteCount: Int {
     let entry = MemoryLayout<KeyEntry>.stride
     let address = MemoryLayout<Address>.stride
     return slots.reduce(slots.capacity * MemoryLayout<Slot>.stride + buckets.count * address) {
-      $0 + $1.page.entries.capacity * entry + $1.links.capacity * address
+      $0 + min($1.page.entries.capacity, KeyPage.capacity) * entry + min($1.links.capacity, KeyPage.capacity) * address
     }
   }
 

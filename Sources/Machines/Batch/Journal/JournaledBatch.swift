@@ -30,6 +30,8 @@ struct JournaledBatch {
   private var encoder: BatchManifest.AdditionEncoder?
   /// The batch's task log, with its queue of offers.
   private var intake: Intake<TaskLog>
+  /// Whether any addition had an idempotency key.
+  private var hasKeys = false
   private var results: ResultLog
   private var outbox: Outbox
   /// The number of durable tasks.
@@ -60,6 +62,7 @@ struct JournaledBatch {
     self.manifest = manifest
     total = recovery.table.count
     published = recovery.resultCount
+    hasKeys = !recovery.additions.isEmpty
     results = ResultLog(manifest, recovery, limits)
     let state: IntakeState = recovery.isCancelled ? .cancelled : recovery.isOpen ? .open : .closed
     intake = Intake(TaskLog(manifest.id, recovery), state, limits)
@@ -110,6 +113,7 @@ struct JournaledBatch {
     if let staged = entry.offer.take() {
       // Only an offer of child tasks has a cursor, which marks the last parent result that the offer covers.
       let cursor = staged.offer.cursor
+      hasKeys = hasKeys || staged.offer.addition != nil
       schedule(staged, from: entry.firstIndex, at: time, into: &output)
       if let cursor { output.emit(.schedule(.parentsSettled(id, count: outbox.settle(through: cursor)))) }
     } else {
@@ -273,6 +277,7 @@ struct JournaledBatch {
     guard remaining == 1 else { return }
     let log = LogID(id, .ended)
     output.emit(.create(log))
+    manifest.isKeyless = manifest.kind.isSegment && !hasKeys
     output.append(LogChunk(log: log, bytes: EndedBatch.record(manifest, outcome)))
     output.commit(log, then: .end(outcome))
   }

@@ -57,6 +57,8 @@ package struct BatchManifest: Sendable, Equatable {
   /// The idempotency key of the request that added the latest group of tasks, if the request had one. Repeating that
   /// request adds nothing.
   package var addition: Addition?
+  /// Whether no addition had an idempotency key. Set only in the record of a segment's end.
+  package var isKeyless = false
   /// When the latest group of tasks was added, if that was after the batch's creation.
   package var addedAt: Timestamp?
 
@@ -164,6 +166,7 @@ package struct BatchManifest: Sendable, Equatable {
     if let membership = json["queue"].flatMap(QueueMembership.init) { kind = .segment(membership) }
     if let definition = json["schedule"] { kind = .definition(Array(definition.bytes)) }
     addedAt = json["added_ms"]?.int.map { Timestamp(milliseconds: Int64($0)) }
+    isKeyless = json["keyless"]?.bool ?? false
     addition = Addition(membersOf: json)
   }
 
@@ -192,6 +195,7 @@ package struct BatchManifest: Sendable, Equatable {
     case .segment(let membership): writer.object("queue") { membership.write(into: &$0) }
     case .definition(let json): writer.member("schedule", JSONValue(trusted: json[...]))
     }
+    if isKeyless { writer.member("keyless", true) }
     Self.write(addedAt: addedAt, addition, into: &writer)
   }
 

@@ -11,8 +11,8 @@ final class KeyLog {
   let name: KeyLogName
   /// The time of its newest page that was read or written. Nil if there is none.
   private(set) var newestTime: Int64?
-  /// The segments whose keys are complete in this log.
-  private(set) var segments: [UUIDv7] = []
+  /// The segments whose keys were complete in this log at startup.
+  private(set) var restoredSegments: [UUIDv7] = []
   private let journal: PoolJournal
   private let writer: JournalWriter
 
@@ -35,7 +35,7 @@ final class KeyLog {
   convenience init?(restoring recovery: PoolRecovery, in journal: Journal) {
     guard let manifest = recovery.manifest, let name = KeyLogName(manifest.name) else { return nil }
     self.init(name, journal.restorePool(manifest.id, recovery), journal.writer)
-    if recovery.corruptionReports.isEmpty { segments = Array(recovery.resultsThrough.keys) }
+    if recovery.corruptionReports.isEmpty { restoredSegments = Array(recovery.resultsThrough.keys) }
   }
 
   /// The ID of the pool that stores the log.
@@ -49,7 +49,6 @@ final class KeyLog {
     for page in pages { include(page.time) }
     let offer = ItemOffer(pages.map { $0.bytes[...] }, .once, from: segment.map { .results(of: $0, through: 0) })
     PoolIntake(id: id, name: name.text, writer: writer).add(offer) { [self] failure in
-      if failure == nil, let segment { segments.append(segment) }
       // The table has these keys too, and they must not take their memory twice.
       journal.dropCachedItems()
       then(failure)

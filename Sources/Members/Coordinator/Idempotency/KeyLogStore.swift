@@ -10,14 +10,12 @@ final class KeyLogStore {
   private static let minLogBytes = 16 << 10
 
   private let keys: AdditionKeys
-  private let registry: BatchRegistry
   private let journal: Journal
   private let log: Log
   /// Each queue's logs, oldest first, by queue ID.
   private var logs: [UUIDv7: [KeyLog]] = [:]
 
-  init(_ keys: AdditionKeys, _ registry: BatchRegistry, _ journal: Journal, log: Log) {
-    self.registry = registry
+  init(_ keys: AdditionKeys, _ journal: Journal, log: Log) {
     self.keys = keys
     self.journal = journal
     self.log = log
@@ -54,16 +52,12 @@ final class KeyLogStore {
     return keyLog
   }
 
-  /// Deletes the logs whose keys are all forgotten. One that never had any stays as long as its segments, because it
-  /// saves the next coordinator their scan.
+  /// Deletes the logs whose keys are all forgotten.
   ///
   /// - Precondition: the queue's logs are loaded, and none is being written.
   func prune(_ queue: UUIDv7) {
     let oldest = keys.table.oldestTime(in: .queue(queue)) ?? .max
-    let unneeded = self[queue].filter { keyLog in
-      keyLog.newestTime.map { $0 < oldest } ?? !keyLog.segments.contains(where: registry.contains)
-    }
-    for keyLog in unneeded {
+    for keyLog in self[queue] where keyLog.newestTime ?? .min < oldest {
       logs[queue]?.removeAll { $0 === keyLog }
       keyLog.remove()
     }

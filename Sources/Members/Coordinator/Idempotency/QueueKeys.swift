@@ -55,14 +55,17 @@ final class QueueKeys {
   func start(_ chain: QueueChain) {
     isActive = true
     loader.onLoaded = { [weak self] in self?.update() }
-    let logged = Set(store[queue].flatMap(\.segments))
+    let logged = Set(store[queue].flatMap(\.restoredSegments))
     let newest = SegmentKind.allCases.flatMap { chain.latest(Self.maxScannedSegments, of: $0) }
-    unlogged = newest.sorted { $0.number < $1.number }.map(\.id).filter { !logged.contains($0) || !isClosed($0) }
+    let mayHaveKeys = Set(unlogged)
+    unlogged = newest.sorted { $0.number < $1.number }.map(\.id).filter {
+      mayHaveKeys.contains($0) && !(logged.contains($0) && isClosed($0))
+    }
     loader.select(logs: store[queue], segments: unlogged.filter { registry[$0]?.total != 0 })
   }
 
-  /// Call this for each segment that a rotation creates.
-  func segmentAdded(_ id: UUIDv7) { if isActive { unlogged.append(id) } }
+  /// Call this for each new or restored segment that may have keys.
+  func segmentAdded(_ id: UUIDv7) { unlogged.append(id) }
 
   /// Whether the segment may be deleted without losing keys.
   func mayRelease(_ segment: UUIDv7) -> Bool { isActive && !unlogged.contains(segment) && pins[segment] == nil }
@@ -122,9 +125,7 @@ final class QueueKeys {
 
   /// Appends a bounded part of the copy.
   private func write(_ copy: Copy) {
-    // A large segment is logged even without keys, so that startup need not scan it.
-    let isWorthLogging = !copy.pages.isEmpty || registry.storedBytes(of: copy.segment) > JournalLimits.scanBytes
-    guard isWorthLogging, journal.engine.isDurable else { return finish(copy) }
+    guard !copy.pages.isEmpty, journal.engine.isDurable else { return finish(copy) }
     if let failure = journal.reserveFailure { return logWaiters.resumeAll(.noSpace(failure)) }
     let pages = copy.pages.prefix(CoordinatorLimits.keyPagesPerTurn)
     let isLast = pages.count == copy.pages.count

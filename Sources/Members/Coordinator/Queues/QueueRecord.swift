@@ -169,7 +169,7 @@ final class QueueRecord: BatchFollower {
   func insert(_ id: UUIDv7, _ record: SegmentRecord) {
     let number = record.membership.number
     chain.insert(id, number: number, kind: record.membership.kind)
-    keys.segmentAdded(id)
+    if !record.isKeyless { keys.segmentAdded(id) }
     updateHeads()
     isHandedOver = false
     if let summary = record.summary { return finish(number, summary) }

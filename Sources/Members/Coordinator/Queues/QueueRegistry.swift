@@ -55,7 +55,7 @@ final class QueueRegistry: BatchObserver {
     self.deadLetters = deadLetters
     self.copier = copier
     self.keys = keys
-    keyLogs = KeyLogStore(keys, registry, journal, log: log)
+    keyLogs = KeyLogStore(keys, journal, log: log)
     keys.onForgotten = { [weak self] in self?.queuesByID[$0]?.keys.prune() }
     copier.queues = self
     deadLetters.onDropped = { [weak self] in self?.reportDropped($1, of: $0, $2) }

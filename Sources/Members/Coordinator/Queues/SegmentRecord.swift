@@ -5,6 +5,8 @@ import Batch
 struct SegmentRecord: Sendable {
   let membership: QueueMembership
   let owner: String?
+  /// Whether the segment was found ended, and has no idempotency keys to load.
+  let isKeyless: Bool
   /// Nil while the segment is unfinished.
   let summary: SegmentSummary?
 
@@ -13,6 +15,7 @@ struct SegmentRecord: Sendable {
     guard case .segment(let membership) = manifest.kind else { return nil }
     self.membership = membership
     owner = manifest.owner
+    isKeyless = manifest.isKeyless
     self.summary = summary
   }
 }
