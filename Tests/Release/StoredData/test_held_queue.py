@@ -72,7 +72,7 @@ def test_a_held_queue_keeps_its_cursor_keys_secrets_and_failures(archive):
     assert command(cluster, "queue", "q", "retry", "--yes").stdout == "retried 2 dead letters\n"
     assert (read(queue, 2), queue.page(), dead_letters(queue)) == ([("bad1", "ok"), ("bad2", "ok")], [], 0)
     # The retried tasks are in a new segment, which needs the secret of the old ones.
-    assert queue.segments()[-2] == segments[-1]
+    assert queue.segments()[-1] not in segments
     sent = once(["read", "early", "unread", "last", "queued1", "queued2"]) | {"bad1": 2, "bad2": 2}
     assert collections.Counter(path[1:] for path in site.paths()) == sent
     assert {request.headers["authorization"] for request in site.requests} == {f"Bearer {TOKEN}"}
