@@ -60,7 +60,8 @@ services:
     deploy:
       replicas: 3
     restart: unless-stopped
-    stop_grace_period: 45s
+    # A drain lets flows and workers finish, which may take an hour.
+    stop_grace_period: 65m
 
 volumes:
   database:

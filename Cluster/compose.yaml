@@ -12,7 +12,7 @@ services:
     ports: ["127.0.0.1:55555:55555"]
     volumes: ["data:/var/lib/ignareo"]
     restart: unless-stopped
-    # Running work may finish: longer than --drain-timeout.
+    # Longer than the coordinator's drain of 30 s.
     stop_grace_period: 45s
 
   node:
@@ -23,7 +23,8 @@ services:
     deploy:
       replicas: 3
     restart: unless-stopped
-    stop_grace_period: 45s
+    # A drain lets flows and workers finish, which may take an hour.
+    stop_grace_period: 65m
 
 volumes:
   data:

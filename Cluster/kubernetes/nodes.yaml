@@ -13,8 +13,9 @@ spec:
       labels: {app: ignareo, role: node}
     spec:
       automountServiceAccountToken: false
-      # Longer than --drain-timeout. SIGTERM drains the node; a second one, from a preStop hook, would stop it at once.
-      terminationGracePeriodSeconds: 60
+      # SIGTERM drains the node, which lets flows and workers finish for up to an hour. A second one, from a preStop
+      # hook, would stop it at once.
+      terminationGracePeriodSeconds: 3900
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001

@@ -45,13 +45,16 @@ package enum ListeningAddress {
 
   /// The maximum time to wait for an outgoing connection to release the port.
   private static let bindTimeout = Duration.seconds(300)
+  /// The maximum time to wait for a listener to release the port. A member that has left the cluster keeps its ports
+  /// for a few more seconds.
+  private static let listenerTimeout = Duration.seconds(10)
   private static let retryInterval = Duration.milliseconds(200)
 
   /// Calls the `bind` closure with `address`, and returns its result.
   ///
   /// If the port is in Linux's ephemeral port range, an outgoing connection may be using it as its source port. In that
-  /// case, this function retries for up to `bindTimeout`. It fails immediately if another socket is listening on the
-  /// port, since waiting would not help.
+  /// case, this function retries for up to `bindTimeout`. If another socket is listening on the port, it retries for
+  /// `listenerTimeout`.
   ///
   /// - Parameter includingUDP: whether the port is also needed for UDP.
   package static func bind<Bound>(
@@ -59,25 +62,16 @@ package enum ListeningAddress {
     _ bind: (SocketAddress) throws(LoopError) -> Bound
   ) async throws(StartError) -> Bound {
     let authority = Authority(host: address.ip, port: address.port)
-    let deadline = loop.now + bindTimeout
-    var isLogged = false
+    let start = loop.now
+    var loggedHolder: PortHolder?
     while true {
       let failure: LoopError
       do throws(LoopError) { return try bind(address) } catch { failure = error }
-      guard failure.code == .addressInUse, authority.port != 0, loop.now < deadline,
-        await isHeldByOutgoingConnection(authority.port, includingUDP, on: loop)
+      guard failure.code == .addressInUse, authority.port != 0,
+        case let holder = await holder(of: authority.port, includingUDP, on: loop),
+        loop.now - start < (holder == .listener ? listenerTimeout : bindTimeout)
       else { throw StartError(flag: flag, authority: authority, because: failure) }
-      if !isLogged {
-        log.warning(
-          "port_taken",
-          [
-            "flag": flag, "address": "\(authority)", "cause": "an outgoing connection of this machine has the port",
-            "effect": "startup waits until it is closed",
-            "way_out": PortUsage.reservationCommand(of: [Int(authority.port)], keeping: PortUsage.reservedPorts)
-              + " keeps such connections away",
-          ])
-        isLogged = true
-      }
+      if exchange(&loggedHolder, with: holder) != holder { logWait(for: holder, of: authority, flag: flag, log) }
       // The sleep throws if the task is canceled because the process is shutting down.
       guard (try? await loop.sleep(for: retryInterval)) != nil else {
         throw StartError(flag: flag, authority: authority, because: failure)
@@ -85,13 +79,35 @@ package enum ListeningAddress {
     }
   }
 
-  /// Returns whether `port` has no listening socket. Call this after binding failed with "address in use": with no
-  /// listener, the port is assumed to be the source port of an outgoing connection. Returns false if the check fails.
-  private static func isHeldByOutgoingConnection(_ port: UInt16, _ includingUDP: Bool, on loop: EventLoop) async -> Bool
-  {
+  private enum PortHolder { case listener, outgoingConnection }
+
+  /// Call this after binding failed with "address in use". With no listener, the port is assumed to be the source port
+  /// of an outgoing connection.
+  private static func holder(of port: UInt16, _ includingUDP: Bool, on loop: EventLoop) async -> PortHolder {
     let hasListener = try? await BlockingCall.run("port-use", on: loop) {
       PortUsage.hasListener(port, includingUDP: includingUDP)
     }
-    return hasListener == false
+    return hasListener == false ? .outgoingConnection : .listener
+  }
+
+  private static func logWait(for holder: PortHolder, of authority: Authority, flag: String, _ log: Log) {
+    switch holder {
+    case .listener:
+      log.warning(
+        "port_in_use",
+        [
+          "flag": flag, "address": "\(authority)", "cause": "another process listens on the port",
+          "effect": "startup retries for \(Int(listenerTimeout.inSeconds)) s, in case that process is exiting",
+        ])
+    case .outgoingConnection:
+      log.warning(
+        "port_taken",
+        [
+          "flag": flag, "address": "\(authority)", "cause": "an outgoing connection of this machine has the port",
+          "effect": "startup waits until it is closed",
+          "way_out": PortUsage.reservationCommand(of: [Int(authority.port)], keeping: PortUsage.reservedPorts)
+            + " keeps such connections away",
+        ])
+    }
   }
 }

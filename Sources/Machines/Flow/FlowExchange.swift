@@ -12,6 +12,12 @@ package struct FlowRequest: Sendable {
   package let pointer: String
   /// The HTTP method in lower case, as the step spells it.
   package let verb: String
+  /// The step's `repeatable` field, if it has one.
+  package let declaredRepeatable: Bool?
+  /// Whether the request is not safe to send twice.
+  package let isWrite: Bool
+  /// Whether the request counts as a side effect of the flow, as a PUT does although it is no write.
+  package let hasEffect: Bool
   /// Whether the flow needs the response body as text (`needsText`) and as JSON (`needsJSON`).
   package let needsText: Bool
   package let needsJSON: Bool

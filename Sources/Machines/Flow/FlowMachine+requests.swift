@@ -25,6 +25,7 @@ extension FlowMachine {
     return .request(
       FlowRequest(
         arguments: arguments, deadline: poll?.deadline?.at, pointer: request.pointer, verb: request.verb.rawValue,
+        declaredRepeatable: request.declaredRepeatable, isWrite: !request.isRepeatable, hasEffect: request.hasEffect,
         needsText: members.contains(.body), needsJSON: members.contains(.json) || request.mustBeJSON,
         isPoll: poll != nil, isRepetition: poll?.rounds ?? 0 > 1))
   }

@@ -69,8 +69,7 @@ package struct FlowMachine: Sendable {
   var loops = Loops()
   /// Nil for the flow's main machine.
   var branch: Branch?
-  /// Whether a request with an unsafe HTTP method may have reached its server, so that a retry could repeat a side
-  /// effect.
+  /// Whether a request with a side effect may have reached its server, so that a retry could repeat the effect.
   package private(set) var mayHaveTakenEffect = false
 
   /// - Parameter seed: seeds the flow's random values, such as `{{$uuid}}`.
@@ -115,7 +114,7 @@ package struct FlowMachine: Sendable {
   /// Updates `mayHaveTakenEffect`. A request that is known to have failed before it could take effect does not count.
   private mutating func recordSideEffects(_ input: Input) {
     if case .joined(let rounds) = input { mayHaveTakenEffect = mayHaveTakenEffect || rounds.mayHaveTakenEffect }
-    guard case .requesting(let request, _) = state, !request.verb.isSafe else { return }
+    guard case .requesting(let request, _) = state, request.hasEffect else { return }
     switch input {
     case .responded, .timedOut: mayHaveTakenEffect = true
     case .failed(let failure): mayHaveTakenEffect = mayHaveTakenEffect || failure.mayHaveTakenEffect

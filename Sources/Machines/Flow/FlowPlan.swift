@@ -46,9 +46,13 @@ package struct FlowPlan: Sendable {
     neededMembers = reader.neededMembers
   }
 
-  /// Whether the flow can safely run again after an attempt with an unknown outcome. True if all its requests are
-  /// idempotent.
-  package var isRepeatable: Bool { steps.allSatisfy { $0.request?.verb.isIdempotent ?? true } }
+  /// Whether the flow can safely run again after an attempt with an unknown outcome. True if all its requests can.
+  package var isRepeatable: Bool { steps.allSatisfy { $0.request?.isRepeatable ?? true } }
+
+  /// The JSON pointer of the first request that says `"repeatable":false`.
+  package var firstDeclaredWrite: String? {
+    steps.lazy.compactMap(\.request).first { $0.declaredRepeatable == false }?.pointer
+  }
 
   package var stepCount: Int { steps.count }
 

@@ -4,10 +4,10 @@ internal import Substitution
 /// Parses and validates the request steps of a flow (a task that runs a scripted sequence of HTTP requests).
 extension PlanReader {
   /// Parses a request step, or the request of a `poll` step. A request has an HTTP method as the key of its URL, an
-  /// optional variable name for the response in `as`, and the fields of the `http` task type.
+  /// optional variable name for the response in `as`, `repeatable`, and the fields of the `http` task type.
   mutating func request(_ field: Field) throws(FlowRefusal) -> RequestStep {
     let verbs = RequestStep.Verb.allCases
-    let known = verbs.map(\.rawValue) + ["as"] + rules.fields.filter { $0 != "url" && $0 != "method" }
+    let known = verbs.map(\.rawValue) + ["as", "repeatable"] + rules.fields.filter { $0 != "url" && $0 != "method" }
     let fieldsByName = try fields(of: field, known: known)
     let presentVerbs = verbs.filter { fieldsByName[$0.rawValue] != nil }
     guard presentVerbs.count == 1, let verb = presentVerbs.first, let url = fieldsByName[verb.rawValue] else {
@@ -22,7 +22,11 @@ extension PlanReader {
     let wanted = try fieldsByName["want"].map { want throws(FlowRefusal) in try self.wanted(want) }
     let name = try fieldsByName["as"].map { name throws(FlowRefusal) in try newName(try string(name), at: name) }
     if let name { try define(name, as: .response(wanted)) }
-    return RequestStep(verb: verb, name: name, fields: templates, wanted: wanted, pointer: field.pointer)
+    let repeatable = fieldsByName["repeatable"]
+    if let repeatable, repeatable.value.bool == nil { throw refused(repeatable, "must be true or false") }
+    return RequestStep(
+      verb: verb, name: name, fields: templates, wanted: wanted, pointer: field.pointer,
+      declaredRepeatable: repeatable?.value.bool)
   }
 
   /// Parses `want`, the list of the response's parts that the flow may refer to.

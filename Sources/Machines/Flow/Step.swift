@@ -62,6 +62,13 @@ struct RequestStep: Sendable {
   let wanted: Set<ResponseMember>?
   /// The JSON pointer of the request, such as `/steps/3` or `/steps/3/poll`.
   let pointer: String
+  /// The step's `repeatable` field, which overrides its method.
+  let declaredRepeatable: Bool?
+
+  /// Whether the request is safe to send twice. Any other request is a write.
+  var isRepeatable: Bool { declaredRepeatable ?? verb.isIdempotent }
+  /// Whether the request counts as a side effect of the flow.
+  var hasEffect: Bool { !(declaredRepeatable ?? verb.isSafe) }
 
   /// Whether the step fails if the response body is not valid JSON.
   var mustBeJSON: Bool { wanted?.contains(.json) ?? false }

@@ -44,14 +44,16 @@ enum GossipLimits {
   static let maxMemberLinesPerSecond = 20
   /// The window of the rate limit on log lines about membership changes, and the delay before their summary.
   static let memberLogInterval: Duration = .seconds(1)
-  /// The maximum number of peers that are saved for rejoining after a restart.
-  static let maxSavedPeers = 64
+  /// The maximum number of peers whose addresses are saved, and the number of those through which a restarted member
+  /// rejoins. A coordinator needs the others to find out whether a node that had tasks has exited.
+  static let maxSavedPeers = 1_024
+  static let maxRejoinPeers = 64
   /// The maximum number of peers kept in memory as candidates for saving.
-  static let maxTrackedPeers = 1024
+  static let maxTrackedPeers = 2_048
   /// The maximum number of bytes that are read from the file of saved peers.
-  static let maxPeersFileBytes = 65_536
+  static let maxPeersFileBytes = 512 << 10
   /// The delay between a membership change and saving the peers. Further changes during the delay share the same write.
-  static let peersSaveDelay: Duration = .seconds(1)
+  static let peersSaveDelay: Duration = .milliseconds(50)
   /// How long a member that leaves the cluster waits for its peers file to be written.
   static let peersFlushTimeout: Duration = .seconds(5)
   /// The maximum number of suspects that `/metrics` lists by name.

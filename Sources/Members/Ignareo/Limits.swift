@@ -74,8 +74,9 @@ package enum Limits {
   static let shardGrace = Duration.seconds(60)
   /// How long a finished shard is retained, unless its coordinator acknowledges all results earlier.
   static let shardResultRetention = Duration.seconds(3_600)
-  /// A shard's connection counts as broken when the coordinator's host acknowledges no data for this long.
-  static let shardAckTimeout = Duration.seconds(15)
+  /// When a node checks whether the coordinator of a detached shard has exited.
+  static let firstExitProbeDelay = Duration.milliseconds(50)
+  static let exitProbeInterval = Duration.milliseconds(500)
   /// The maximum total size of the retained results of finished shards, or an eighth of the node's memory budget if
   /// that is less.
   static let maxFinishedShardBytes = 1 << 30
@@ -219,8 +220,14 @@ package enum Limits {
   static let maxWorkerSecrets = 1_024
   static let maxWorkerSecretBytes = 256 << 10
 
-  /// How often a draining node checks whether clients have read the last responses.
+  /// How often a draining node checks whether its tasks have ended, and whether clients have read the last responses.
   package static let drainPoll = Duration.milliseconds(10)
+  /// How often a draining node counts the tasks that it waits for.
+  static let drainSurveyInterval = Duration.seconds(1)
+  /// After `--drain-timeout`, how long coordinators get to read the outcomes of the tasks that it has stopped.
+  static let drainFlushTimeout = Duration.seconds(2)
+  /// The length at which the URL of a flow's last write is cut in an error message.
+  static let maxWriteURLCharacters = 300
 
   /// An event loop lag above this marks the node as `slow`.
   package static let slowLag = Duration.milliseconds(500)

@@ -63,7 +63,11 @@ package enum ClusterFlags {
       Flag("log-level", .value("LEVEL"), "debug, info, warning or error (default info)", env: .read),
       Flag("log-format", .value("text|json"), "format of the log on standard error (default text)", env: .read),
       .memory,
-      Flag("drain-timeout", .value("SECONDS"), "grace period for running tasks on SIGTERM (default 30)", env: .read),
+      Flag(
+        "drain-timeout", .value("SECONDS"),
+        role == .node
+          ? "time for all tasks on SIGTERM (default: 30, but non-restartable ones finish)"
+          : "time for running batches on SIGTERM (default 30)", env: .read),
       Flag(
         "grace", .value("SECONDS"),
         role == .node
@@ -99,7 +103,7 @@ package enum ClusterFlags {
     options.targets.deniesLocalTargets = options.credentials.authenticatesClients
     options.logLevel = try flags["log-level", .choice(of: ClusterOptions.LogLevel.self)] ?? options.logLevel
     options.logFormat = try flags["log-format", .choice(of: ClusterOptions.LogFormat.self)] ?? options.logFormat
-    options.drainTimeout = try flags["drain-timeout", .seconds] ?? options.drainTimeout
+    options.drainTimeout = try flags["drain-timeout", .seconds]
     options.grace = try flags["grace", .seconds] ?? options.grace
     return options
   }

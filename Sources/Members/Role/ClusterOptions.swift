@@ -43,8 +43,10 @@ package struct ClusterOptions: Sendable {
   package var logFormat = LogFormat.text
   /// The member's memory budget in bytes.
   package var memory = MachineMemory.bytes / 2
-  /// The time that running tasks have to finish after SIGTERM.
-  package var drainTimeout: Duration = .seconds(30)
+  /// The time that all running work has to finish after SIGTERM. If nil, `defaultDrainTimeout` applies, except to the
+  /// tasks of a node that cannot start again elsewhere.
+  package var drainTimeout: Duration?
+  package static let defaultDrainTimeout = Duration.seconds(30)
   /// The grace period after a node and its coordinator lose contact. For this long, the node keeps running its tasks,
   /// and the coordinator waits for the results of the tasks that are not safe to run twice (non-repeatable tasks).
   package var grace: Duration = .seconds(60)

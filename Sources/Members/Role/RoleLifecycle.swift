@@ -19,19 +19,23 @@ package final class RoleLifecycle: @unchecked Sendable {
     /// The bound address of the role's HTTP API.
     package let http: SocketAddress
     /// Stops accepting work and returns when running work has finished. It runs in a Swift task that is canceled when
-    /// the drain timeout passes.
+    /// the drain timeout passes, unless `boundsOwnDrain` is true.
     package let drain: @Sendable () async -> Void
     /// Closes the role's remaining resources. Called after the member has left the cluster.
     package let close: @Sendable () async -> Void
-    /// Returns the number of unfinished direct tasks. A direct task is one that a client submitted to this node rather
-    /// than to a coordinator, so no other member knows about it. Called on the loop.
-    package let unfinishedDirectTaskCount: @Sendable () -> Int
+    /// Whether `drain` applies the drain timeout itself, as a node does task by task.
+    package let boundsOwnDrain: Bool
+    /// Returns the number of direct tasks that the drain has cancelled. A direct task is one that a client submitted to
+    /// this node rather than to a coordinator, so no other member knows about it. Called on the loop.
+    package let lostDirectTasks: @Sendable () -> Int
 
     package init(
       membership: Membership, http: SocketAddress, drain: @escaping @Sendable () async -> Void,
-      close: @escaping @Sendable () async -> Void, unfinishedDirectTaskCount: @escaping @Sendable () -> Int = { 0 }
+      close: @escaping @Sendable () async -> Void, boundsOwnDrain: Bool = false,
+      lostDirectTasks: @escaping @Sendable () -> Int = { 0 }
     ) {
-      self.unfinishedDirectTaskCount = unfinishedDirectTaskCount
+      self.boundsOwnDrain = boundsOwnDrain
+      self.lostDirectTasks = lostDirectTasks
       self.membership = membership
       self.http = http
       self.drain = drain
@@ -286,7 +290,7 @@ package final class RoleLifecycle: @unchecked Sendable {
       startupTask?.cancel()
     case .running(let running):
       state = .stopping
-      log.info("draining", ["cause": cause, "timeout_s": "\(options.drainTimeout.inSeconds)"])
+      log.info("draining", ["cause": cause, "timeout_s": "\(drainTimeout.inSeconds)"])
       loop.spawn { [self] in
         await drain(running)
         await announceLostTasks(running)
@@ -300,13 +304,16 @@ package final class RoleLifecycle: @unchecked Sendable {
     }
   }
 
+  private var drainTimeout: Duration { options.drainTimeout ?? ClusterOptions.defaultDrainTimeout }
+
   /// Drains the role. Returns when its work has finished or the drain timeout has passed, whichever comes first.
   private func drain(_ running: Running) async {
     running.membership.updateMeta { $0.isDraining = true }
+    guard !running.boundsOwnDrain else { return await running.drain() }
     let work = loop.spawn { await running.drain() }
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       let resumeOnce = OnceCallback { continuation.resume() }
-      let timer = loop.schedule(after: options.drainTimeout) { [log] in
+      let timer = loop.schedule(after: drainTimeout) { [log] in
         log.warning("drain_timeout", ["way_out": "--drain-timeout gives running tasks more time"])
         work.cancel()
         resumeOnce.call()
@@ -323,7 +330,7 @@ package final class RoleLifecycle: @unchecked Sendable {
   /// update to spread. Without the wait, the leave message that follows would replace the update in the broadcast
   /// queue.
   private func announceLostTasks(_ running: Running) async {
-    guard case let count = running.unfinishedDirectTaskCount(), count > 0 else { return }
+    guard case let count = running.lostDirectTasks(), count > 0 else { return }
     running.membership.updateMeta { $0.lostDirectTasks = count }
     try? await loop.sleep(for: running.membership.gossipInterval * 3)
   }

@@ -27,8 +27,9 @@ package struct AttemptResult: Sendable {
     case ok(ArraySlice<UInt8>)
     /// The attempt failed. The case is indirect because its payload is large and rare.
     indirect case error(AttemptError)
-    /// The attempt was canceled. `mayHaveActed` is false only if it certainly had no side effects.
-    case cancelled(mayHaveActed: Bool)
+    /// The attempt was canceled. `mayHaveActed` is false only if it certainly had no side effects. `lastWrite`
+    /// names the latest non-repeatable request that a flow had begun.
+    case cancelled(mayHaveActed: Bool, lastWrite: String? = nil)
     /// The coordinator assigned the task to a shard but left it out when sending the shard, so the task can be queued
     /// again. Only the coordinator creates this case.
     case notBegun

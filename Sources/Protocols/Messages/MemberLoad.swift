@@ -18,6 +18,8 @@ package struct MemberLoad: Equatable, Sendable {
   package var isSlow: Bool
   /// Whether the node is draining: it accepts no new tasks.
   package var isDraining: Bool
+  /// Nil unless the node is draining and has unfinished tasks.
+  package var drainWait: DrainWait?
   package var taskTypes: [String]
   /// The maximum number of concurrent tasks of each worker, by worker name. A worker is an external program that runs
   /// tasks for the node.
@@ -99,6 +101,7 @@ package struct MemberLoad: Equatable, Sendable {
     case "loop_lag_ms": loopLagMilliseconds = Self.clamped(value.double ?? 0)
     case "slow": isSlow = value.bool ?? false
     case "draining": isDraining = value.bool ?? false
+    case "drain_wait": drainWait = DrainWait(value)
     case "messages": version = value.int
     case "process": process = value.int
     case "shard_history": shardHistory = value.string.flatMap { UInt64($0, radix: 16) }
@@ -137,6 +140,7 @@ package struct MemberLoad: Equatable, Sendable {
     if !readStores.isEmpty { object.member("read_stores", readStores) }
     if let connectionsPerHost { object.member("connections_per_host", connectionsPerHost) }
     resources?.write(into: &object)
+    drainWait?.write(into: &object)
   }
 
   /// Writes only the frequently changing load statistics into an open object.

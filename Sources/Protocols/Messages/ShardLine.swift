@@ -98,6 +98,8 @@ package enum ShardLine: Sendable {
     writer.endLine()
   }
 
+  private static let maxWriteCharacters = 1_000
+
   package static let endLine = Array("{\"end\":true}\n".utf8)
 
   /// The JSON members of one line, collected during parsing. Most become the `AttemptResult` or `AttemptError` property
@@ -109,6 +111,7 @@ package enum ShardLine: Sendable {
     var error: JSONValue?
     /// Whether the attempt may have had side effects.
     var effect: Bool?
+    var lastWrite: String?
     var retryAfter: Duration?
     var startedMilliseconds = 0.0
     var durationMilliseconds = 0.0
@@ -144,6 +147,7 @@ package enum ShardLine: Sendable {
       case "value": self.value = value
       case "error": error = value
       case "effect": effect = value.bool
+      case "last_write": lastWrite = value.string.map { String($0.prefix(ShardLine.maxWriteCharacters)) }
       case "retry_after_ms": retryAfter = value.double.map { Duration(secondsClamped: $0 / 1e3) }
       case "started_ms": startedMilliseconds = value.double ?? 0
       case "duration_ms": durationMilliseconds = value.double ?? 0
@@ -201,7 +205,9 @@ package enum ShardLine: Sendable {
     private var outcome: AttemptResult.Outcome? {
       guard let status else { return nil }
       if status.isString("ok") { return .ok((value ?? .null).bytes) }
-      if status.isString("cancelled") { return .cancelled(mayHaveActed: effect ?? error?["effect"]?.bool ?? true) }
+      if status.isString("cancelled") {
+        return .cancelled(mayHaveActed: effect ?? error?["effect"]?.bool ?? true, lastWrite: lastWrite)
+      }
       guard status.isString("error"), let error, error.kind == .object else { return nil }
       var attemptError = AttemptError(parsing: error, effect: effect, hasBegun: hasBegun)
       attemptError.retryAfter = retryAfter
@@ -272,9 +278,10 @@ extension AttemptResult {
         if error.hadResponse { line.member("responded", true) }
         if error.hasFailedToLoad { line.member("load_failed", true) }
         if let delay = error.retryAfter { line.member("retry_after_ms", delay.inMilliseconds) }
-      case .cancelled(let mayHaveActed):
+      case .cancelled(let mayHaveActed, let lastWrite):
         line.member("status", "cancelled")
         line.member("effect", mayHaveActed)
+        line.member("last_write", ifPresent: lastWrite)
       case .notBegun, .lostTask: preconditionFailure("no node says \(outcome)")
       }
       line.member("started_ms", Self.rounded(startedMilliseconds - heldMilliseconds))

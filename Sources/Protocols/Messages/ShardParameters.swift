@@ -9,6 +9,7 @@ package struct ShardParameters: Sendable, Equatable {
   package let batch: String?
   /// The coordinator process that sends the shard.
   package let sender: ShardSender
+  package var process: MemberProcessID?
   /// The IDs of earlier shards whose results the coordinator has stored durably, so that the node can discard them.
   package let acknowledgedShards: [UUIDv7]
   /// The W3C trace context of the request that submitted the batch.
@@ -50,6 +51,7 @@ package struct ShardParameters: Sendable, Equatable {
     id = try query.identifier("id")
     batch = query["batch"]
     sender = try ShardSender(query)
+    process = try MemberProcessID(query)
     trace = query[TraceParent.field].flatMap { TraceParent($0) }
     beginWithin =
       query[Self.beginWithinParameter] == nil ? nil : .milliseconds(try query.number(Self.beginWithinParameter))
@@ -68,7 +70,7 @@ package struct ShardParameters: Sendable, Equatable {
   package var queryItems: [Query.Item] {
     var queryItems = [Query.Item(name: "id", value: id.text)]
     if let batch { queryItems.append(Query.Item(name: "batch", value: batch)) }
-    queryItems += sender.queryItems
+    queryItems += sender.queryItems + (process?.queryItems ?? [])
     if let trace { queryItems.append(Query.Item(name: TraceParent.field, value: trace.text)) }
     if let beginWithin {
       queryItems.append(

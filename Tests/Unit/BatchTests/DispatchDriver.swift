@@ -60,7 +60,7 @@ struct DispatchDriver {
       return nil
     case .stopped: return "stopped"
     case .batchEnded: return "done"
-    case .attemptFailed, .nodeLost, .paused, .log: return nil
+    case .attemptFailed, .readTimeout, .nodeLost, .paused, .log: return nil
     }
   }
 

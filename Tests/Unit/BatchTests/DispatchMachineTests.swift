@@ -240,13 +240,13 @@ import Testing
     #expect(effects == ["forget 9"])
   }
 
-  @Test("when no node appears for a minute, non-repeatable tasks that were sent end unknown, and the others wait")
+  @Test("when no node appears, non-repeatable tasks that were sent end unknown, and the others wait")
   func noNodes() {
     var driver = DispatchDriver()
     _ = Self.restored(&driver)
     driver.machine.expectedNodes = nil
     _ = driver.take(.joined)
-    #expect(driver.pass(.seconds(61)) == ["ended 1"])
+    #expect(driver.pass(.seconds(3_660)) == [] && driver.pass(.seconds(30)) == ["break off", "ended 1"])
     #expect(driver.node("a") == ["read 0 2 for a"])
   }
 
@@ -264,7 +264,7 @@ import Testing
       if comes {
         #expect(driver.node("b") == ["attach after 0", "cancel all", "ask b"])
       } else {
-        #expect(driver.pass(.seconds(60)) == ["ended 1", "done"])
+        #expect(driver.pass(.seconds(60)) == ["break off", "ended 1", "done"])
         #expect(driver.ends[1] == .unknown)
       }
     }

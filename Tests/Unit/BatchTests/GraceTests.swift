@@ -42,6 +42,8 @@ import Testing
       #expect(driver.take(.nodeUnreachable("a")) == [] && driver.receive(Self.silence) == [])
       #expect(driver.pass(.seconds(seconds) - .milliseconds(1)) == ["attach after 0"])
       #expect(driver.pass(.milliseconds(1)) == ["break off", "attach after 0"])
+      // The node may have noticed the outage later, and must have stopped the task before it is unknown.
+      #expect(driver.pass(GraceLimits.stopMargin - DispatchLimits.lastTryTimeout) == ["break off", "attach after 0"])
       if returns {
         _ = driver.receive(.alive)
         #expect(driver.pass(.seconds(3_600)) == [] && driver.succeed(0..<1) == ["ended 0", "done"])
@@ -50,6 +52,14 @@ import Testing
       }
       #expect(driver.ends[0] == (returns ? .ok : .unknown))
     }
+  }
+
+  @Test("repeatable tasks do not wait for the time that a node needs to stop the others")
+  func mixedShardWithoutGossip() {
+    var driver = running(repeatable: [true, false])
+    driver.respond("b")
+    _ = driver.receive(Self.silence)
+    #expect(driver.pass(.seconds(60)).contains("read 0 for b") && driver.ends.isEmpty)
   }
 
   @Test("the coordinator does not wait for a node process that is known to be gone")

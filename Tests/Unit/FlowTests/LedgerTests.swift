@@ -71,4 +71,20 @@ struct LedgerTests {
       #expect(here == !(step.contains(#""post":"h"#) || step.contains(#""patch":"h"#)), "\(step)")
     }
   }
+
+  @Test("a step's repeatable overrides its method, for the plan and the scheduler", arguments: ["get", "put", "post"])
+  func declared(verb: String) throws {
+    for declared in ["true", "false", "null"] {
+      let request = #"{"\#(verb)":"http://h/","as":"i","repeatable":\#(declared)}"#
+      let polled = #"{"poll":\#(request),"until":{"from":"i.status","equals":200}}"#
+      for step in [request, polled, #"{"for_each":[1],"as":"x","at_once":2,"do":[\#(request)]}"#] {
+        let arguments = try JSONValue.parse(#"{"steps":[\#(step)]}"#)
+        let expected = Bool(declared) ?? (verb != "post")
+        #expect(try FlowPlan(arguments, rules: rules).isRepeatable == expected, "\(step)")
+        #expect(TaskSpec.isRepeatable(type: "flow", args: arguments) == expected, "\(step)")
+      }
+    }
+    let invalid = try JSONValue.parse(#"{"steps":[{"\#(verb)":"http://h/","repeatable":"yes"}]}"#)
+    #expect(throws: FlowRefusal.self) { try FlowPlan(invalid, rules: rules) }
+  }
 }

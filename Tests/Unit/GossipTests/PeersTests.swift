@@ -63,7 +63,7 @@ import Testing
     let (peers, badLines) = PeersFile.parse(Array(text.utf8)[...])
     #expect(peers.map(\.name) == ["good"] && badLines == bad.count - 1)
     #expect(PeersFile.parse([0xff, 0xfe, 0x0a, 0]).badLines == 2)
-    let many = PeersFile.parse(PeersFile.text(of: (0..<1000).map { peer($0) })[...])
+    let many = PeersFile.parse(PeersFile.text(of: (0..<2000).map { peer($0) })[...])
     #expect(many.peers.count == GossipLimits.maxSavedPeers && many.badLines == 0)
   }
 

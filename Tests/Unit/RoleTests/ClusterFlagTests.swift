@@ -28,7 +28,7 @@ import Testing
     #expect(node.http == nil && node.gossip == nil && !node.isInsecure)
     #expect(MemberPort.allCases.map { "\($0.defaultAddress(for: .node))" } == ["127.0.0.1:55568", "127.0.0.1:7947"])
     #expect(
-      node.membership.profile == .lan && node.drainTimeout == .seconds(30) && node.membership.join.isEmpty
+      node.membership.profile == .lan && node.drainTimeout == nil && node.membership.join.isEmpty
         && node.membership.name == nil)
     #expect(node.logLevel == .info && node.logFormat == .text)
     #expect(MemberPort.allCases.map { $0.defaultAddress(for: .coordinator).port } == [55555, 7946])

@@ -91,6 +91,11 @@ struct BatchCheckerTests {
   @Test("grace: nodes forget their results while the coordinator reboots")
   func retention() throws { try expect("grace", .forgetsResults, in: "reboot", nodes: 1) }
 
+  @Test(
+    "grace: a node kills tasks although its coordinator's process is gone, or runs them after they are unknown",
+    arguments: [PlantedBatchFault.neverExtends, .extendsInSilence])
+  func extensions(_ fault: PlantedBatchFault) throws { try expect("grace", fault, in: "long-outages") }
+
   @Test("grace: a node does not prove that a shard never reached it")
   func undelivered() throws {
     let text = "sync 20ms 60ms\nat 0.1s submit 200\nat 0.5s kill\nat 0.6s start\nat 1.2s kill\nat 1.3s start\nuntil 9s"

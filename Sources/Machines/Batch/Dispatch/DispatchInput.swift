@@ -54,6 +54,8 @@ extension DispatchMachine {
     case nodeUnreachable(String)
     /// The node's process is known to be gone, because another process has taken its name.
     case nodeGone(String)
+    /// The process of a node in `nodesToProbe` is known to be gone.
+    case nodeExited(String)
 
     /// The response to `Effect.listShards`, which lists the shards that the node retains.
     case shardsListed(by: String, inquiry: Int, [RetainedShard])
@@ -61,6 +63,8 @@ extension DispatchMachine {
     case listingFailed(String, inquiry: Int, reason: String)
     /// The result of `Effect.read`.
     case read(ShardID, ShardReadResult)
+    /// The result of `Effect.readTimeout`.
+    case timeoutRead(ShardID, Duration)
     /// The intent requested by `Effect.recordIntent` is durable.
     case intentRecorded(ShardID)
     /// An event on the shard's HTTP request.
@@ -97,6 +101,8 @@ extension DispatchMachine {
 
     /// Read the shard's tasks from the journal, then respond with `Input.read`.
     case read(Shard)
+    /// Find the longest timeout of the shard's non-repeatable tasks. If it is known, respond with `Input.timeoutRead`.
+    case readTimeout(Shard)
     /// Durably record the intent to send these tasks to the shard's node, then respond with `Input.intentRecorded`.
     case recordIntent(Shard, wireID: UUIDv7, [UInt32])
     /// Retract the intent for these tasks of the batch, because they certainly did not start.

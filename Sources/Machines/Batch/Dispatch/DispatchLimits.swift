@@ -9,7 +9,7 @@ package enum DispatchLimits {
   /// The default of `--grace`, which is how long a shard waits for an unreachable node. A shard whose tasks are all
   /// safe to repeat never waits longer than this default.
   package static let defaultGrace: Duration = .seconds(60)
-  /// The extra time for one last try when the grace period ends. A try that is hanging at that point may have started
+  /// The extra time for one last try before a shard is abandoned. A try that is hanging at that point may have started
   /// during the outage, so its failure would prove nothing.
   static let lastTryTimeout: Duration = .seconds(3)
   /// After this many consecutive refused connections, the node's process is considered gone, along with its shards.

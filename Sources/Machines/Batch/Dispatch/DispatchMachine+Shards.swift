@@ -109,9 +109,9 @@ extension DispatchMachine {
       retractIntentsOfReturnedTasks(results, of: id, into: &effects)
       notifyScheduler(.attempts(id, results))
     case .held(let tasks):
-      transfers[id]?.outage.reset()
+      transfers[id]?.recordLine()
       notifyScheduler(.held(id, tasks))
-    case .alive: transfers[id]?.outage.reset()
+    case .alive: transfers[id]?.recordLine()
     case .accepted(let number): handleAccepted(id, after: number, into: &effects)
     case .unreadable(let index, let reason, let isTruncated):
       // An unreadable result fails only its own task, provided that the task can be identified.
@@ -204,7 +204,7 @@ extension DispatchMachine {
     guard let shard = transfers[id]?.shard else { return }
     // `leavesBy` is set only for a node that has left the cluster gracefully. Its shards get a single retry.
     let hasLeft = nodes[shard.node]?.leavesBy != nil
-    beginOutage(of: id, at: now)
+    beginOutage(of: id, at: now, into: &effects)
     guard let delay = transfers[id]?.outage.nextRetryDelay(at: now, isRefused: isRefused, isLast: hasLeft) else {
       // Give up. Repeatedly refused connections mean that the node's process has died.
       return end(id, hasLeft ? .left : isRefused ? .died : .broken, reason, into: &effects)
@@ -243,6 +243,7 @@ extension DispatchMachine {
   mutating func end(_ id: ShardID, _ end: ShardEnd, _ reason: String, into effects: inout [Effect]) {
     guard let transfer = transfers.removeValue(forKey: id) else { return }
     let shard = transfer.shard
+    if !outages.isEmpty { outages.remove(id) }
     effects.append(.log(.ended(shard, end, reason: reason)))
     if let wireID = transfer.wireID {
       switch end {
@@ -253,6 +254,8 @@ extension DispatchMachine {
     }
     if end.startedNoTasks { retractIntent(shard, into: &effects) }
     notifyScheduler(.shardEnded(id, end))
+    // The scheduler has a placeholder for a node that was never seen.
+    if transfer.isUnseen, takeover.stopAwaiting(shard.node, for: id) { notifyScheduler(.nodeGone(name: shard.node)) }
     markAttached(id, to: shard.node)
     let isDeparted = nodes[shard.node]?.leavesBy != nil || awaitsReturn(of: shard.node)
     if isDeparted, !hasSentShards(shard.node) { endLeave(of: shard.node, into: &effects) }
@@ -268,5 +271,5 @@ extension DispatchMachine {
 
 extension Shard {
   /// The indexes of tasks that must not run twice.
-  var unrepeatable: [UInt32] { entries.filter { !$0.isRepeatable }.map(\.index) }
+  package var unrepeatable: [UInt32] { entries.filter { !$0.isRepeatable }.map(\.index) }
 }

@@ -11,8 +11,8 @@ extension DispatchMachine {
   /// Asks all known nodes for their shards. The restored batches wait only briefly for the responses.
   mutating func beginTakeover(at now: Instant, into effects: inout [Effect]) {
     guard takeover.count > 0 else { return }
-    takeover.begin()
-    timers.add(now + grace, .forgetUnseen)
+    takeover.begin(at: now)
+    timers.add(now + grace, .takeoverEnds)
     if expectedNodes != nil { startTakeoverTimeout(at: now) }
     for node in nodes.keys.sorted() { requestShardList(node, at: now, into: &effects) }
     releaseBatchesIfReady(into: &effects)
@@ -85,13 +85,14 @@ extension DispatchMachine {
   // MARK: Shards sent by an earlier coordinator
 
   /// Starts tracking a shard that an earlier coordinator sent, and re-attaches to it as soon as its node is known.
-  mutating func adopt(_ shard: Shard, _ wireID: UUIDv7, into effects: inout [Effect]) {
+  mutating func adopt(_ shard: Shard, _ wireID: UUIDv7, at now: Instant, into effects: inout [Effect]) {
     takeover.recordOwnShard(wireID)
     // The shard's entries list only the tasks whose results are still needed, so the node may have more results.
     let total = max(scheduler.taskCount(of: shard.batch) ?? 0, shard.entries.count)
     transfers[shard.id] = ShardTransfer(shard, wireID: wireID, maxResults: total)
-    guard nodes[shard.node] != nil else { return takeover.awaitNode(shard.node, for: shard.id) }
-    attach(shard.id, into: &effects)
+    guard nodes[shard.node] == nil else { return attach(shard.id, into: &effects) }
+    takeover.awaitNode(shard.node, for: shard.id)
+    beginOutage(of: shard.id, at: takeover.beganAt ?? now, into: &effects)
   }
 
   /// Re-attaches to the adopted shards that were waiting for this node to appear.
@@ -102,26 +103,10 @@ extension DispatchMachine {
     }
   }
 
-  /// The adopted shards whose node has not been seen since this process started.
-  private var unseenShards: [ShardID] {
-    transfers.filter { if case .unseen = $0.value.phase { true } else { false } }.keys.sorted { $0.slot < $1.slot }
-  }
-
-  /// Ends the takeover when the grace period (`--grace`) expires. A node that has not come back by then has discarded
-  /// its shards, so they end as broken.
-  mutating func forgetUnseen(at now: Instant, into effects: inout [Effect]) {
-    guard takeover.count == 0 else {
-      // The shards of batches that are still waiting are adopted only once the scheduler has the batches. So pass them
-      // on first, then try again.
-      releaseBatches(into: &effects)
-      return timers.add(now + .nanoseconds(1), .forgetUnseen)
-    }
+  /// Ends the takeover when the grace period (`--grace`) expires. A node that has not come back by then has stopped its
+  /// repeatable tasks, and the journal names the shards of the others.
+  mutating func endTakeover(into effects: inout [Effect]) {
+    releaseBatches(into: &effects)
     takeover.end()
-    var gone: Set<String> = []
-    for id in unseenShards {
-      if let node = transfers.removeValue(forKey: id)?.shard.node { gone.insert(node) }
-      notifyScheduler(.shardEnded(id, .broken))
-    }
-    for node in gone.sorted() { notifyScheduler(.nodeGone(name: node)) }
   }
 }

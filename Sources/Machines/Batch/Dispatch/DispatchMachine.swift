@@ -25,8 +25,8 @@ package struct DispatchMachine: Sendable {
   enum TimerKind: Sendable {
     /// The backoff before re-attaching to the shard has passed.
     case reattach(ShardID)
-    /// The shard's grace period for an unreachable node has expired.
-    case graceEnds(ShardID)
+    /// The current stage of the shard's `Outage` has expired.
+    case outageExpires(ShardID)
     /// Resend the cancellation with this number.
     case cancel(Int)
     /// Ask the node again for its list of shards.
@@ -35,8 +35,8 @@ package struct DispatchMachine: Sendable {
     case leave(String)
     /// Restored batches have waited long enough for the nodes to list their shards.
     case releaseBatches
-    /// The takeover ends, because nodes that have not come back by this time have discarded their shards.
-    case forgetUnseen
+    /// Nodes that appear after this time are no longer asked for their shards.
+    case takeoverEnds
   }
 
   // Scheduling, and the shards in flight.
@@ -48,6 +48,8 @@ package struct DispatchMachine: Sendable {
   /// Identifies the node process that an earlier coordinator sent each shard to. Only that process can confirm that the
   /// shard never arrived, which makes its tasks safe to send again.
   private(set) var intents = InheritedIntents()
+  /// The shards that are in an outage, and some that were recently.
+  var outages: Set<ShardID> = []
   /// Shards that were given up on an unreachable node, which is asked to discard them if it returns.
   var abandoned = AbandonedShards()
   /// How long non-repeatable tasks wait for an unreachable node.
@@ -117,6 +119,8 @@ package struct DispatchMachine: Sendable {
     case .nodeLeft(let report): beginLeave(report, at: now, into: &effects)
     case .nodeUnreachable(let name): markUnreachable(name, at: now, into: &effects)
     case .nodeGone(let name): removeNode(name, into: &effects)
+    case .nodeExited(let name): handleExit(of: name, into: &effects)
+    case .timeoutRead(let shard, let timeout): recordTimeout(timeout, of: shard)
     case .shardsListed(let node, let inquiry, let shards):
       handleShardList(shards, retainedBy: node, inquiry, into: &effects)
     case .listingFailed(let node, let inquiry, let reason):
@@ -220,12 +224,18 @@ package struct DispatchMachine: Sendable {
     switch effect {
     case .taskEnded: break
     case .send(let shard): prepare(shard, into: &effects)
-    case .attach(let shard, let wireID): adopt(shard, wireID, into: &effects)
-    case .cancelShard(let id, _): cancelShard(id, into: &effects)
-    case .cancelTasks(let id, _, let indexes): cancelTasks(Cancellation(shard: id, indexes: indexes), into: &effects)
+    case .attach(let shard, let wireID): adopt(shard, wireID, at: now, into: &effects)
+    case .cancelShard(let id, _):
+      cancelShard(id, into: &effects)
+      abandonCancelledTasks(of: id, at: now, into: &effects)
+    case .cancelTasks(let id, _, let indexes):
+      cancelTasks(Cancellation(shard: id, indexes: indexes), into: &effects)
+      abandonCancelledTasks(of: id, at: now, into: &effects)
     case .recall(let id, _, let indexes):
       cancelTasks(Cancellation(shard: id, indexes: indexes, returnsUnstarted: true), into: &effects)
-    case .dropShard(let id): if transfers.removeValue(forKey: id) != nil { effects.append(.abortRequest(id)) }
+    case .dropShard(let id):
+      outages.remove(id)
+      if transfers.removeValue(forKey: id) != nil { effects.append(.abortRequest(id)) }
     case .attemptFailed(let attempt):
       effects.append(.attemptFailed(attempt, reportedBy: transfers[attempt.shard]?.wireID))
     case .batchAutoPaused(let id, let cause): effects.append(.stopped(id, cause))
@@ -249,13 +259,13 @@ package struct DispatchMachine: Sendable {
     while let timer = timers.popExpired(at: now) {
       switch timer {
       case .reattach(let shard): reattachIfDue(shard, at: now, into: &effects)
-      case .graceEnds(let shard): endGrace(of: shard, at: now, into: &effects)
+      case .outageExpires(let shard): advanceOutage(of: shard, at: now, into: &effects)
       case .cancel(let number): sendCancellation(number, into: &effects)
       case .retryInquiry(let node, let inquiry): retryInquiry(node, inquiry, into: &effects)
       case .leave(let name):
         if let due = nodes[name]?.leavesBy, due <= now { endLeave(of: name, into: &effects) }
       case .releaseBatches: releaseBatches(into: &effects)
-      case .forgetUnseen: forgetUnseen(at: now, into: &effects)
+      case .takeoverEnds: endTakeover(into: &effects)
       }
     }
   }

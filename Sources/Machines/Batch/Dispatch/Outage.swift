@@ -2,12 +2,18 @@ import Clockwork
 
 /// The retry state for a node that cannot be reached: exponential backoff, until a grace period expires.
 struct Outage: Sendable {
+  enum Stage: Sendable, Equatable {
+    case grace
+    /// The grace period ended at this time, but the node may still be running non-repeatable tasks.
+    case stopping(since: Instant)
+    case lastTry
+  }
+
   /// Whether the start of the outage has been logged and its end has not.
   var isLogged = false
   /// When to stop waiting; nil while the node responds.
   private(set) var deadline: Instant?
-  /// Whether the deadline has already been extended for one last try.
-  private var isExtended = false
+  private(set) var stage = Stage.grace
   private var tries = 0
   /// The number of consecutive refused connections.
   private var refusals = 0
@@ -22,15 +28,11 @@ struct Outage: Sendable {
     return deadline
   }
 
-  /// Extends the deadline to allow one last try.
-  ///
-  /// - Returns: the new deadline, or nil if the deadline has been extended before.
-  mutating func extend(at now: Instant) -> Instant? {
-    guard !isExtended else { return nil }
-    deadline = now + DispatchLimits.lastTryTimeout
-    isExtended = true
+  /// Moves the deadline for a later stage, and restarts the backoff.
+  mutating func extend(to deadline: Instant, as stage: Stage) {
+    self.deadline = deadline
+    self.stage = stage
     tries = 0
-    return deadline
   }
 
   /// Records a failed try, and returns the delay before the next one, or nil to give up.
@@ -55,7 +57,7 @@ struct Outage: Sendable {
   mutating func reset() {
     guard deadline != nil else { return }
     deadline = nil
-    isExtended = false
+    stage = .grace
     tries = 0
     refusals = 0
   }

@@ -1,4 +1,5 @@
 import Clockwork
+import Messages
 
 /// The coordinator's state for one shard in flight, from reading its tasks to receiving its last result. Results arrive
 /// on the request that sent the shard. If that request breaks, the coordinator re-attaches, which means that it resumes
@@ -34,6 +35,11 @@ struct ShardTransfer: Sendable {
   /// whose results are still needed.
   let maxResults: Int
   var outage = Outage()
+  /// Whether an earlier coordinator sent the shard, and this one has read nothing from it yet. The node may then have
+  /// given its tasks an extension.
+  private(set) var isInherited = false
+  /// The longest timeout of an inherited shard's non-repeatable tasks, if it is known.
+  var longestTimeout: Duration?
   /// Tasks that were canceled before the shard was sent, and must be omitted from its request.
   var omittedTasks: Set<UInt32> = []
   /// Whether the shard was canceled before its node was seen.
@@ -51,13 +57,25 @@ struct ShardTransfer: Sendable {
     self.shard = shard
     self.wireID = wireID
     phase = .unseen
+    isInherited = true
     self.maxResults = maxResults
+  }
+
+  /// How long after the grace period the node may still be running the shard's non-repeatable tasks.
+  var timeToStop: Duration {
+    GraceLimits.stopMargin + (isInherited ? GraceLimits.extension(forTimeout: longestTimeout) : .zero)
+  }
+
+  /// Ends any outage, because a line of the result stream has arrived.
+  mutating func recordLine() {
+    outage.reset()
+    isInherited = false
   }
 
   /// Counts received results and ends any outage. The count is capped, in case the node repeats results.
   mutating func recordResults(_ results: Int) {
     resultCount = min(resultCount + results, maxResults)
-    outage.reset()
+    recordLine()
   }
 
   /// Records that the node's stream resumes after `number` results. Returns false if that number is impossible, because

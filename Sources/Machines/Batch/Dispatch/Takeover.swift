@@ -22,7 +22,7 @@ package struct RestoredBatch: Sendable {
 ///
 /// Each node in the cluster is asked for its shards (an inquiry). A failed inquiry is retried for as long as the node
 /// may still have them. If a task that must not run twice was sent to a node that does not respond, the task waits for
-/// as long as that node would retain the shard.
+/// as long as that node may run it.
 package struct Takeover: Sendable {
   /// A batch that is held back, with the changes that were made to it in the meantime.
   private struct WaitingBatch: Sendable {
@@ -74,14 +74,14 @@ package struct Takeover: Sendable {
   private var lastInquiry = 0
   /// Whether the takeover is in progress, so that a newly seen node may have shards from an earlier coordinator.
   private(set) var isInProgress = false
+  private(set) var beganAt: Instant?
   /// Whether the timeout for the nodes' responses has been started.
   var hasStartedTimeout = false
   /// The IDs of the shards that this process has sent or re-attached to (resumed their result streams) since the
   /// takeover began. Any other shard that a node lists came from an earlier coordinator.
   private var ownShards: Set<UUIDv7> = []
-  /// The shards of an earlier coordinator that this process cannot re-attach to until their node appears, by node. Some
-  /// of the shards may have ended since.
-  private var shardsAwaitingNode: [String: [ShardID]] = [:]
+  /// The shards of an earlier coordinator that this process cannot re-attach to until their node appears, by node.
+  private var shardsAwaitingNode: [String: Set<ShardID>] = [:]
 
   /// The number of batches that are held back.
   package var count: Int { waiting.count }
@@ -140,23 +140,33 @@ package struct Takeover: Sendable {
     return true
   }
 
-  mutating func begin() { isInProgress = true }
+  mutating func begin(at now: Instant) {
+    isInProgress = true
+    beganAt = now
+  }
 
   mutating func end() {
     isInProgress = false
     ownShards = []
     inquiries = [:]
-    shardsAwaitingNode = [:]
   }
 
   /// Records that this process has sent or re-attached to the shard.
   mutating func recordOwnShard(_ shard: UUIDv7) { if isInProgress { ownShards.insert(shard) } }
 
-  mutating func awaitNode(_ node: String, for shard: ShardID) { shardsAwaitingNode[node, default: []].append(shard) }
+  mutating func awaitNode(_ node: String, for shard: ShardID) { shardsAwaitingNode[node, default: []].insert(shard) }
+
+  /// - Returns: whether that was the last shard that waited for the node.
+  mutating func stopAwaiting(_ node: String, for shard: ShardID) -> Bool {
+    shardsAwaitingNode[node]?.remove(shard)
+    guard shardsAwaitingNode[node]?.isEmpty == true else { return false }
+    shardsAwaitingNode[node] = nil
+    return true
+  }
 
   /// Removes and returns the shards that were waiting for the node to appear, in ascending slot order.
   mutating func removeShards(awaiting node: String) -> [ShardID] {
-    guard isInProgress else { return [] }
+    guard !shardsAwaitingNode.isEmpty else { return [] }
     return shardsAwaitingNode.removeValue(forKey: node)?.sorted { $0.slot < $1.slot } ?? []
   }
 

@@ -119,6 +119,8 @@ package struct Scheduler: Sendable {
     case .attempts(let shard, let results): settle(results, of: shard)
     case .shardEnded(let shard, let end): close(shard, end)
     case .shardStranded(let shard): if ledger.shards.contains(shard) { settlement.strand(shard, &ledger) }
+    case .tasksAbandoned(let shard, let tasks):
+      if ledger.shards.contains(shard) { settlement.abandon(tasks, in: shard, &ledger) }
     case .keyPaused(let key, let remaining): ledger.pause(key, until: ledger.now + remaining)
     case .keyPaced(let key, let remaining, let interval):
       ledger.restorePace(of: key, until: ledger.now + remaining, interval)

@@ -31,6 +31,8 @@ extension Scheduler {
     /// Gossip has declared the shard's node dead, but its process may still be running. Repeatable tasks are queued
     /// again. Other tasks wait for their results or for `shardEnded`.
     case shardStranded(ShardID)
+    /// These non-repeatable tasks were cancelled, and no longer wait for their silent node to confirm that.
+    case tasksAbandoned(ShardID, [Int])
     case cancel(UUIDv7)
     case cancelTasks(UUIDv7, TaskCancellation)
     /// Pauses (true) or resumes (false) a batch. No tasks of a paused batch are sent.

@@ -54,6 +54,7 @@ package enum FlowSchema {
       request.object("properties") { properties in
         for verb in verbs { properties.member(verb, raw: url.utf8) }
         properties.member("as", raw: name.utf8)
+        properties.member("repeatable", raw: #"{"type":"boolean"}"#.utf8)
         FetchSchema.value["properties"]?.forEachMember { name, field in
           // The step's verb member, such as `"get": URL`, replaces `url` and `method`.
           guard FetchArgument.namesInFlows.contains(name.string), !(name == "url"), !(name == "method") else { return }

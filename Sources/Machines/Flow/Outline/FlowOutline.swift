@@ -20,8 +20,8 @@ package struct FlowOutline {
   package private(set) var addedTasks: [JSONValue] = []
   /// Whether the flow has a `wait_until` step.
   package private(set) var hasTimedStep = false
-  /// Whether all requests have idempotent methods.
-  private var isIdempotent = true
+  /// Whether all requests are repeatable, by their `repeatable` field or else by their method.
+  private var hasOnlyRepeatableRequests = true
   /// Whether all requests have read-only methods.
   private var isSafe = true
   /// Whether every step has exactly one verb, and the steps could be read within the depth limit.
@@ -34,7 +34,7 @@ package struct FlowOutline {
 
   /// Whether the flow can safely run again, like `FlowPlan.isRepeatable`. Adding tasks is safe to repeat, because added
   /// tasks take effect only with the flow's result.
-  package var isRepeatable: Bool { isWellFormed && isIdempotent }
+  package var isRepeatable: Bool { isWellFormed && hasOnlyRepeatableRequests }
 
   /// Whether hedging (starting a second attempt while the first is slow) is forbidden. A second attempt could send a
   /// write twice, and a flow that waits in `wait_until` only appears to be slow.
@@ -73,7 +73,7 @@ package struct FlowOutline {
   private mutating func read(verb: String, _ value: JSONValue, of step: JSONValue, depth: Int) {
     if let verb = RequestStep.Verb(rawValue: verb) {
       requests.append(step)
-      isIdempotent = isIdempotent && verb.isIdempotent
+      if !(step["repeatable"]?.bool ?? verb.isIdempotent) { hasOnlyRepeatableRequests = false }
       isSafe = isSafe && verb.isSafe
       return
     }

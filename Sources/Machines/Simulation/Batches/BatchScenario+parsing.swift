@@ -81,9 +81,11 @@ extension BatchScenario {
       let sizes = 1...BatchSimulation.maxTasksPerBatch
       guard let tasks = Int(words[1]), let hosts = Int(words[2]), sizes ~= tasks, sizes ~= hosts else { return nil }
       return words[0] == "sweep" ? .sweep(tasks: tasks, hosts: hosts) : .download(tasks: tasks, hosts: hosts)
-    case ("work", 3):
+    case ("work", 3), ("transfer", 3):
       guard let tasks = Int(words[1]), 1...BatchSimulation.maxTasksPerBatch ~= tasks else { return nil }
-      return Scenario.duration(words[2]).map { .work(tasks: tasks, each: $0) }
+      return Scenario.duration(words[2]).map {
+        words[0] == "work" ? .work(tasks: tasks, each: $0) : .transfer(tasks: tasks, each: $0)
+      }
     case ("stall", 3):
       guard let length = Scenario.duration(words[2]) else { return nil }
       return Scenario.reference(words[1]).map { .stall($0, length) }

@@ -37,6 +37,8 @@ package struct BatchScenario: Sendable {
     case download(tasks: Int, hosts: Int)
     /// Submits repeatable tasks that make no requests and all take the same time.
     case work(tasks: Int, each: Duration)
+    /// Like `work`, but the tasks are not repeatable.
+    case transfer(tasks: Int, each: Duration)
     /// Submits a batch whose tasks are created from the items of pools (named lists of inputs).
     case join(items: Int)
     /// Submits a crawl, in which the result of each page adds tasks for the pages that it links to.

@@ -31,6 +31,7 @@ extension BatchScenario {
                                node if there is one
       at 2s download 60 20     submits 60 downloads from 20 new hosts, with one attempt each
       at 2s work 60 20s        submits 60 repeatable tasks that take 20 s each
+      at 2s transfer 60 20s    the same, but the tasks are not repeatable
       at 2s pause 0            pauses the first batch, until `resume 0`
       at 2s join 60            submits a batch that takes its input from pools of up to 60 items
       at 2s crawl 60           submits a crawl of up to 60 pages that link to each other

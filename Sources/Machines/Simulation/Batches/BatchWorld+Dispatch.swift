@@ -44,7 +44,12 @@ extension BatchWorld {
       if case .ended(let results) = effect,
         let number = results.first.flatMap({ coordinator?.batches[$0.batch]?.number })
       {
-        for result in results { checkers.grace.ended(result, of: batches[number], at: now) }
+        for result in results {
+          let isRunning =
+            result.status == .unknown
+            && nodes.contains { $0.runs.values.contains { $0.batch == number && $0.index == result.index } }
+          checkers.grace.ended(result, of: batches[number], isRunning: isRunning, at: now)
+        }
       }
       perform(effect)
     }
@@ -75,6 +80,9 @@ extension BatchWorld {
     case .wake(let time): wake(at: time)
     case .log(let event): handleLogEvent(event)
     case .read(let shard): read(shard)
+    case .readTimeout(let shard):
+      let tasks = batchNumbers[shard.batch].map { batches[$0].tasks } ?? []
+      feedDispatcher(.timeoutRead(shard.id, shard.unrepeatable.map { tasks[Int($0)].timeout }.max() ?? .zero))
     // An intent is the journal record that tasks are about to be sent. It must be durable before they are.
     case .recordIntent(let shard, let wireID, let indexes):
       feedJournal(.recordIntent(shard, wireID: wireID, indexes))

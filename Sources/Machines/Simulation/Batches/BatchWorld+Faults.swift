@@ -31,6 +31,8 @@ extension BatchWorld {
       let batch = Workload.work(batches.count, tasks, each: each, poison: chance(.poison), using: &generator)
       checkers.throughput.submitted(batch, at: now)
       submit(batch)
+    case .transfer(let tasks, let each):
+      submit(Workload.work(batches.count, tasks, each: each, isRepeatable: false, poison: 0, using: &generator))
     case .crawl(let pages): submit(crawl(upTo: pages))
     case .join(let items): submitJoined(upTo: items)
     case .cancel(let batch):
@@ -78,13 +80,13 @@ extension BatchWorld {
     return match ?? candidates.lowerBound
   }
 
-  /// Reports to the grace period checker which coordinators are down and which nodes are partitioned.
+  /// Reports to the grace period checker which coordinators' machines are off, and which nodes are partitioned.
   private mutating func observeOutages() {
+    lookForCoordinators()
     for seat in seats.indices {
       for node in nodes.indices {
-        let isUp = seats[seat].coordinator != nil
         let isCut = nodes[node].isPartitioned
-        checkers.grace.observe(seat: seat, isUp: isUp, node: node, isCut: isCut, at: now)
+        checkers.grace.observe(seat: seat, isHostOff: seats[seat].isHostOff, node: node, isCut: isCut, at: now)
       }
     }
   }

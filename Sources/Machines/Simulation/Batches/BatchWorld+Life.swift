@@ -15,6 +15,7 @@ extension BatchWorld {
     seats[currentSeat].disk.writePartially(old.store.group, using: &generator)
     if losesPower { seats[currentSeat].disk.losePower(using: &generator) }
     coordinator = nil
+    seats[currentSeat].isHostOff = losesPower
     endOwnMembership()
     for number in requests.keys.sorted() where requests[number]?.life == old.life { close(number) }
   }
@@ -24,6 +25,7 @@ extension BatchWorld {
     guard coordinator == nil else { return }
     // Lives count from 1 across all seats, so the new life is the length of `seatOfLife`.
     seatOfLife.append(currentSeat)
+    seats[currentSeat].isHostOff = false
     let isFirst = seats[currentSeat].life == 0
     seats[currentSeat].life = seatOfLife.count
     var clock = VirtualClock()

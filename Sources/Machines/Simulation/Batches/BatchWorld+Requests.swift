@@ -128,14 +128,14 @@ extension BatchWorld {
     if let former = retained.reader {
       fail(former, .broken(reason: "another request took its place", isRefused: false))
     }
-    nodes[node].shards[id]?.attach(to: request)
+    nodes[node].shards[id]?.attach(to: request, at: now)
     nodes[node].shards[id]?.setReader(request.isOpen ? number : nil)
     sendToCoordinator(.accepted(after: count), on: number)
     sendToCoordinator(.alive, on: number)
     for result in retained.results[count...] { sendToCoordinator(.results([result]), on: number) }
     if retained.unfinished.isEmpty { sendToCoordinator(.ended(.complete), on: number) }
     withStartReporter(of: id, on: node) { $0.begin(isPickedUp: true, at: $1) }
-    if !request.isOpen { startGracePeriod(of: id, on: node) }
+    if request.isOpen { planGraceDeadline(of: id, on: node) } else { startGracePeriod(of: id, on: node) }
   }
 
   /// Stores an attempt's result and streams it to the coordinator. Ends the response after the shard's last result.

@@ -11,6 +11,8 @@ extension BatchWorld {
     /// Nil while no process runs.
     var coordinator: VirtualCoordinator?
     var disk = VirtualDisk()
+    /// Whether the machine has no power, so that it is silent instead of refusing connections.
+    var isHostOff = false
     /// The drift of the coordinator's clock, in parts per million.
     var clockDriftPPM: Int64 = 0
     /// The number of this seat's latest process, or 0 before the first start.

@@ -267,7 +267,7 @@ struct BatchWorld {
     case .discardShard(let node, let life, let shard):
       if nodes[node].life == life { discardShard(shard, on: node, isDone: true) }
     case .shardExpires(let node, let life, let shard, let round):
-      guard nodes[node].life == life, nodes[node].shards[shard]?.isUnread(since: round) == true else { return }
+      guard nodes[node].life == life, nodes[node].shards[shard]?.readerGeneration == round else { return }
       expire(shard, on: node)
     case .returnUnstartedTasks(let node, let shard): handBack(on: node) { $0.shard == shard }
     case .loop(let node, let life, let event): if nodes[node].life == life { handle(event, on: node) }

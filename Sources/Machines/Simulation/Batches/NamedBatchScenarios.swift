@@ -49,6 +49,12 @@ extension BatchScenario {
     ),
     ("reboot", submissions + "at 0s slow 0\nat 1.2s power\nat 600s start\nuntil 601s"),
     (
+      "long-outages",
+      "fleet 3 4\nat 1s transfer 12 150s\nat 5s kill\nat 130s start\nat 200s transfer 12 400s\nat 205s partition a\n"
+        + "at 320s heal a\nat 700s transfer 12 150s\nat 705s kill\nat 710s partition b\nat 715s start\n"
+        + "at 1200s heal b\nuntil 1201s"
+    ),
+    (
       "full-disk",
       submissions + "at 0.6s full\nat 4s room\nat 4.5s submit 60\nat 4.6s full\nat 5s power\nat 6s start\n"
         + "at 7s room\nuntil 9s"

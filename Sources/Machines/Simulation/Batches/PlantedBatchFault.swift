@@ -28,6 +28,10 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   /// A node discards a shard's results at the end of the grace period (how long it keeps running tasks without a
   /// connected coordinator), instead of retaining them.
   case forgetsResults
+  /// A node stops all tasks at the end of the grace period, although it knows that their coordinator's process is gone.
+  case neverExtends
+  /// A node gives its tasks an extension although their coordinator is only silent.
+  case extendsInSilence
   /// A node does not include in its 404 response the proof that it never accepted a shard.
   case provesNothing
   /// A restarted node reuses the ID of the previous process's shard history (the record of the shards it accepted),

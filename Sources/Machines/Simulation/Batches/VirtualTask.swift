@@ -52,6 +52,9 @@ struct VirtualTask {
   /// Whether the task is repeatable through its type's default, rather than by an explicit setting.
   var followsType: Bool { isRepeatable && type == Self.repeatableType }
 
+  /// Only an extension enforces the timeout, because no attempt takes this long unless it waits for a limit.
+  var timeout: Duration { max(TaskLimits.defaultTimeout, duration * 2) }
+
   static func name(ofHost host: UInt32) -> String { "host\(host)" }
 
   /// Whether the task's rate-limit key is its host (`@host`), so that its limit also bounds the requests to each host.
@@ -207,11 +210,12 @@ struct Workload {
 
   /// Repeatable tasks of equal duration that make no requests and need only a slot.
   static func work(
-    _ number: Int, _ count: Int, each duration: Duration, poison: Double, using generator: inout SplitMix64
+    _ number: Int, _ count: Int, each duration: Duration, isRepeatable: Bool = true, poison: Double,
+    using generator: inout SplitMix64
   ) -> VirtualBatch {
     let tasks = (0..<count).map { _ in
       VirtualTask(
-        type: "echo", key: nil, limit: nil, attempts: 1, isRepeatable: true, priority: 0, route: [], delay: 0,
+        type: "echo", key: nil, limit: nil, attempts: 1, isRepeatable: isRepeatable, priority: 0, route: [], delay: 0,
         deadline: 0, site: nil, behavior: generator.happens(poison) ? .poison : .good, duration: duration)
     }
     return VirtualBatch(number: number, tasks: tasks, initialTaskCount: count)

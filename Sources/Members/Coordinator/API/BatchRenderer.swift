@@ -105,6 +105,7 @@ final class BatchRenderer {
       }
       if isDetailed { AwaitedHost(of: batch, dispatcher, keyNames, at: loop.now)?.write(into: &$0) }
       if isDetailed, batch.outcome == nil { writeSilentLease(of: batch, into: &$0) }
+      if isDetailed { dispatcher.query { $0.silentNode(of: batch.id) }?.write(at: loop.now, into: &$0) }
       if isDetailed, counts.waiting > 0 || batch.isOpen { writeFullStorage(into: &$0) }
       if batch.outcome == nil { writeErrors(batch, counts, into: &$0) }
       writeTimes(batch, progress, loop.now, into: &$0)

@@ -46,6 +46,7 @@ final class TaskRenderer {
     let position = dispatcher.scheduler.queuePosition(of: index, in: batch.id)
     let key = dispatcher.scheduler.status(ofTask: index, in: batch.id)?.key
     let silentLease = key.flatMap(leases.silentLease)
+    let silentNode = dispatcher.query { $0.silentNode(of: batch.id, task: index) }
     batch.journal.readTasks([index]) { [keeper, loop] tasks in
       batch.journal.readResult(of: index) { line in
         guard case .success(let tasks) = tasks, case .success(let line) = line else { return then(nil) }
@@ -58,7 +59,7 @@ final class TaskRenderer {
         BackgroundThread.offloadIfLarge(count, on: loop, { result?.fields }) { fields in
           let document = TaskDocument(
             batch: batch, index: index, task: tasks[index], result: fields, progress: progress, position: position,
-            silentLease: silentLease, recentDurations: keeper.keys)
+            silentLease: silentLease, silentNode: silentNode, recentDurations: keeper.keys)
           let head = document.head
           let task = tasks[index].map { JSONValue(trusted: $0.bytes) }
           // Redaction is slow, so the size `.max` forces it off the event loop.
@@ -84,6 +85,7 @@ private struct TaskDocument {
   var position: QueuePosition?
   /// Set if an unresponsive node holds the right to run tasks of this task's key, which may explain the task's wait.
   let silentLease: SilentLease?
+  let silentNode: SilentNode?
   /// Recent task durations for each key, from which the remaining wait is estimated.
   let recentDurations: KeyTally
 
@@ -121,6 +123,7 @@ private struct TaskDocument {
         if let position, reason == .limit { $0.object("limit") { write(position, into: &$0) } }
       }
       if let silentLease, result == nil { silentLease.write(name: spec?.key, into: &$0) }
+      if result == nil { silentNode?.write(at: MonotonicClock.now, into: &$0) }
       $0.array("attempts") { writeAttempts(into: &$0) }
     }
     return writer.bytes

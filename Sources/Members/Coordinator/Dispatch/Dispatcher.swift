@@ -172,7 +172,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     leases.feed(.nodeGone(name))
     feed(.nodeUnreachable(name))
     guard machine.awaitsReturn(of: name) else { return }
-    log.warning("node_awaited", ["node": name, "effect": "its non-repeatable tasks wait for it until --grace ends"])
+    log.warning(
+      "node_awaited", ["node": name, "effect": "its non-repeatable tasks wait for it until it must have stopped them"])
   }
 
   /// Called when a node will not be waited for, for example because its address has changed. Forgets the node at once.
@@ -351,6 +352,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
       batch.awaitsStopReason = false
       keeper.end(batch, progress.adding(retried: batch.retriedBefore))
     case .read(let shard): transport.read(shard)
+    case .readTimeout(let shard): transport.readTimeout(of: shard)
     case .recordIntent(let shard, let wireID, let indexes): transport.recordIntent(shard, wireID, indexes)
     case .retractIntent(let batch, let indexes): transport.retractIntent(indexes, of: batch)
     case .omitTasks(let id, let indexes): transport.omitTasks(indexes, of: id)

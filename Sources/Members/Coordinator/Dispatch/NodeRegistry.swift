@@ -1,5 +1,6 @@
 import Clockwork
 import HTTP
+import Messages
 
 /// What the coordinator knows about the nodes, apart from the load that the scheduler tracks.
 ///
@@ -13,6 +14,8 @@ final class NodeRegistry {
   /// The node problems that polling has detected.
   var findings = NodeFindings()
   var lostTasks = LostTasks()
+  /// This process as the nodes know it through gossip; nil if it does not gossip.
+  var ownProcess: MemberProcessID?
   /// When nodes joined, left or died, for the dashboard's charts.
   private(set) var marks = Marks()
 

@@ -23,6 +23,7 @@ final class NodeWatch: @unchecked Sendable {
 
   /// After this many consecutive failed polls, a live node gets no new tasks until it responds again.
   private static let maxFailedPolls = 2
+  private static let exitProbeInterval = Duration.seconds(1)
 
   private let membership: Membership
   private let dispatcher: Dispatcher
@@ -40,6 +41,7 @@ final class NodeWatch: @unchecked Sendable {
   private var pendingEffects = FIFO<AccusationReview.Effect>()
   /// Fires at the time at which `review` asked to be woken.
   private var timer: LoopTimer?
+  private var probing: Task<Void, any Error>?
   private var isClosed = false
 
   init(
@@ -58,6 +60,19 @@ final class NodeWatch: @unchecked Sendable {
     poller.hasTasks = { [weak dispatcher] name in dispatcher?.query { $0.scheduler.hasShards(on: name) } ?? false }
     membership.observe { [weak self] in self?.handleMemberChange($0, $1) }
     adoptAccusations()
+    probing = loop.spawn { [weak self] in
+      while await self?.probeSilentNodes() != nil { try await loop.sleep(for: Self.exitProbeInterval) }
+    }
+  }
+
+  /// Looks for evidence that the nodes are gone whose inherited shards wait for an extension.
+  private func probeSilentNodes() async {
+    let probes = dispatcher.query { $0.nodesToProbe }.map { name in
+      loop.spawn { [self] in
+        if await ExitProbe(membership).hasExited(memberNamed: name), !isClosed { dispatcher.feed(.nodeExited(name)) }
+      }
+    }
+    for probe in probes { await probe.value }
   }
 
   /// Reviews the accusations that predate this object. A standby coordinator challenges no nodes, so those accusations
@@ -73,6 +88,7 @@ final class NodeWatch: @unchecked Sendable {
 
   func close() {
     isClosed = true
+    probing?.cancel()
     timer?.cancel()
   }
 

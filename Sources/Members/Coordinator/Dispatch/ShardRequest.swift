@@ -15,6 +15,8 @@ struct ShardRequest {
   let node: String
   let authority: Authority
   let requestBuilder: MemberRequestBuilder
+  /// This coordinator's process, which the node looks for if a result stream breaks.
+  var process: MemberProcessID?
 
   /// Sends a shard to the node.
   ///
@@ -33,6 +35,7 @@ struct ShardRequest {
       beginWithin: beginWithin)
     parameters.durableBytes = durableBytes
     parameters.history = history
+    parameters.process = process
     parameters.hasStorePeer = hasStorePeer
     var request = request("/shards", parameters.queryItems, method: "POST")
     request.headers.add("Content-Type", "application/x-ndjson")
@@ -42,7 +45,8 @@ struct ShardRequest {
 
   /// Resumes a shard's result stream, skipping the first `count` results.
   func attach(_ id: UUIDv7, after count: Int, from sender: ShardSender) -> HTTPClientRequest {
-    Self.stream(request("/shards/\(id.text)", ShardResumption(after: count, sender: sender).queryItems))
+    Self.stream(
+      request("/shards/\(id.text)", ShardResumption(after: count, sender: sender, process: process).queryItems))
   }
 
   /// Lists the shards that the node holds for a coordinator.

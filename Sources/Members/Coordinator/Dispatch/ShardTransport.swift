@@ -3,6 +3,7 @@ import Clockwork
 import Gate
 import Gossip
 import HTTP
+import JSON
 import Loop
 import Messages
 import Net
@@ -134,6 +135,18 @@ final class ShardTransport: @unchecked Sendable {
     feed(.read(shard.id, readResult))
   }
 
+  /// Reports the longest timeout of the shard's non-repeatable tasks to the machine, if all of them are known.
+  func readTimeout(of shard: Shard) {
+    let indexes = shard.unrepeatable.map(Int.init)
+    let longest: @Sendable (JournalTasks) -> Duration? = { tasks in
+      let timeouts = indexes.compactMap { tasks[$0].flatMap { KnownTimeout.of(JSONValue(trusted: $0.bytes)) } }
+      return timeouts.count == indexes.count ? timeouts.max() : nil
+    }
+    registry[shard.batch]?.journal.readTasks(indexes, make: longest) { [weak self] read in
+      if case .success(let timeout?) = read { self?.feed(.timeoutRead(shard.id, timeout)) }
+    }
+  }
+
   /// Records in the journal that these non-repeatable tasks are about to be sent, so that they never run twice.
   func recordIntent(_ shard: Shard, _ wireID: UUIDv7, _ indexes: [UInt32]) {
     writer.feed(.recordIntent(shard, wireID: wireID, indexes))
@@ -155,7 +168,7 @@ final class ShardTransport: @unchecked Sendable {
   }
 
   private func makeRequests(_ node: String, at authority: Authority) -> ShardRequest {
-    ShardRequest(node: node, authority: authority, requestBuilder: requestBuilder)
+    ShardRequest(node: node, authority: authority, requestBuilder: requestBuilder, process: nodes.ownProcess)
   }
 
   /// Sends a shard whose body `read` has built. The node hands back any task that it has not started within

@@ -72,6 +72,7 @@ final class ClusterView: @unchecked Sendable {
       let nodes = watch?.liveNames ?? []
       return nodes.isEmpty ? nil : nodes
     }
+    service.nodes.ownProcess = membership.meta.started.map { MemberProcessID(name: membership.name, started: $0) }
     service.nodes.findings = NodeFindings(poller: poller)
     recordLag()
   }

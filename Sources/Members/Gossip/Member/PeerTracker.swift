@@ -63,8 +63,10 @@ final class PeerTracker: @unchecked Sendable {
   /// The addresses to rejoin through, in the order of `peersToSave`.
   var addresses: [SocketAddress] {
     loop.assertCurrent()
-    return peersToSave.map(\.address)
+    return peersToSave.prefix(GossipLimits.maxRejoinPeers).map(\.address)
   }
+
+  func address(of name: String) -> SocketAddress? { peers[name]?.address }
 
   /// Returns whether the file listed peers at startup and no tracked peer is named `name`.
   ///
@@ -160,7 +162,7 @@ final class PeerTracker: @unchecked Sendable {
   }
 
   /// Limits `peers` to `GossipLimits.maxTrackedPeers`. Over the limit, it evicts all peers that are not alive, then
-  /// arbitrary ones if necessary. The limit is far above the number saved, so that live peers can replace saved ones
+  /// arbitrary ones if necessary. The limit is above the number saved, so that live peers can replace saved ones
   /// that die.
   private func evictExcessPeers() {
     guard peers.count > GossipLimits.maxTrackedPeers else { return }

@@ -178,6 +178,7 @@ package struct NodesReport: Sendable {
     object.member("failed", load.failed)
     object.member("rate_per_s", load.ratePerSecond)
     object.member("loop_lag_ms", load.loopLagMilliseconds)
+    load.drainWait?.write(into: &object)
   }
 
   /// Returns the duration in seconds, rounded to one decimal place and never negative.

@@ -19,6 +19,8 @@ final class CoordinatorClaims {
 
   func knows(_ identity: String) -> Bool { table[identity] != nil }
 
+  func isReplaced(_ sender: ShardSender) -> Bool { table.successor(of: sender) != nil }
+
   /// Throws a 409 problem if another process has replaced `sender`.
   func admit(_ sender: ShardSender) throws(Problem) {
     guard let holder = table.successor(of: sender) else { return }

@@ -49,7 +49,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   private let pool: TaskPool
   private let tasks: TaskEndpoints
   private let sockets: SocketEndpoint
-  private let shards: ShardEndpoints
+  let shards: ShardEndpoints
   /// The shared memory budget for result values that are buffered for WebSocket and `?wait=` clients.
   private let valueBudget: WaitingValues
   /// The body of `GET /openapi.json`. It is built on first use to speed up startup.
@@ -99,9 +99,6 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   /// The ID of this process's record of accepted shards (`ShardHistory`). It is reported with the node's load, so that
   /// coordinators can address a shard to this process and not to a restarted one.
   var shardHistoryID: UInt64 { shards.historyID }
-
-  /// Whether any shard has lost its connection and is waiting for its coordinator to reconnect.
-  var awaitsCoordinators: Bool { shards.isAwaitingCoordinator }
 
   /// Releases the node's leases (its exclusive rights to start tasks under cluster-wide rate limits) and ends all task
   /// submission streams. Closes each WebSocket once its pending messages are sent.

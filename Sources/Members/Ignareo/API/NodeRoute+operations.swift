@@ -6,6 +6,8 @@ extension NodeRoute.Template: RouteTemplate {
 
   /// The parameters that identify a coordinator's process.
   private static let sender = ["coordinator", "epoch", "term"]
+  /// The parameters of a request for a shard's results also identify that process in gossip.
+  private static let reader = sender + ["member", "started"]
 
   private static let table = allCases.map(\.declaration)
 
@@ -20,14 +22,14 @@ extension NodeRoute.Template: RouteTemplate {
       Operation.reads(["coordinator"]) + [
         Operation(
           "POST",
-          Self.sender
+          Self.reader
             + ["id", "batch", "messages", "traceparent", "durable_bytes", "history", "store_peer", "begin_within_ms"],
           lists: ["done"], takesBody: true),
         Operation("PATCH", Self.sender, lists: ["durable", "durable_bytes"]),
       ]
     case .shard:
       [
-        Operation("GET", Self.sender + ["after"]),
+        Operation("GET", Self.reader + ["after"]),
         Operation("DELETE", Self.sender + ["keep", "unbegun"], lists: ["index"]),
       ]
     case .leases: [Operation("POST", Self.sender, takesBody: true)]

@@ -28,6 +28,7 @@ final class ShardEndpoints {
   private let robots = RobotsCache()
   private var compilers = BatchCompilers()
   let claims: CoordinatorClaims
+  let watch: CoordinatorWatch
   /// The gates by coordinator name. Each coordinator's limits are counted separately.
   private var gates: [String: CoordinatorGate] = [:]
 
@@ -36,6 +37,8 @@ final class ShardEndpoints {
     self.load = load
     registry = ShardRegistry(bounds, coalescer: Coalescer(interval: Limits.resultInterval, on: pool.loop))
     claims = CoordinatorClaims { [registry] in Set(registry.shards.values.map(\.sender.name)) }
+    watch = CoordinatorWatch(registry, claims, on: pool.loop)
+    registry.onDetach = { [weak watch] in watch?.start() }
   }
 
   /// Called once per second. Expires cached state, and reports the node's load on every shard's response stream.
@@ -69,7 +72,11 @@ final class ShardEndpoints {
   }
 
   /// Whether a disconnected coordinator may still reconnect to fetch results.
-  var isAwaitingCoordinator: Bool { registry.shards.values.contains(where: \.isAwaitingCoordinator) }
+  ///
+  /// - Parameter forRepeatable: whether shards count whose tasks could all run again.
+  func isAwaitingCoordinator(forRepeatable: Bool) -> Bool {
+    registry.shards.values.contains { $0.isAwaitingCoordinator && (forRepeatable || !$0.isRepeatable) }
+  }
 
   func write(into metrics: inout MetricsWriter) {
     let shards = registry.shards.values

@@ -72,7 +72,7 @@ final class ShardOutlet {
   }
 
   /// Streams the lines after line `number`, and all future lines, to `exchange`. Aborts the previous exchange, if any.
-  func attach(_ exchange: HTTPExchange, after number: Int) {
+  func attach(_ exchange: HTTPExchange, after number: Int, ackTimeout: Duration = GraceLimits.ackTimeout) {
     let previous = reader
     let start = max(number, lines.lastDiscardedLine)
     var headers: HTTPHeaders = ["Content-Type": "application/x-ndjson"]
@@ -81,11 +81,15 @@ final class ShardOutlet {
     lastSentLine = start
     reader = .reading(Attachment(exchange: exchange))
     if case .reading(let reading) = previous { reading.exchange.abort() }
-    exchange.limitUnacknowledgedData(to: Limits.shardAckTimeout)
+    exchange.limitUnacknowledgedData(to: ackTimeout)
     exchange.startStream(status: 200, headers: headers)
     exchange.onAbort { [weak self, weak exchange] in self?.exchangeDidAbort(exchange) }
     guard exchange.isOpen else { return exchangeDidAbort(exchange) }
     writePendingLines()
+  }
+
+  func setAckTimeout(_ timeout: Duration) {
+    if case .reading(let reading) = reader { reading.exchange.limitUnacknowledgedData(to: timeout) }
   }
 
   func append(_ parts: [ArraySlice<UInt8>], count: Int) {

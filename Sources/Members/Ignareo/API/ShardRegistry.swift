@@ -49,6 +49,8 @@ final class ShardRegistry {
   /// Delays results so that they are sent together. All shards share it, so their coordinator wakes only once for all
   /// of them. If nil, results are never delayed.
   let coalescer: Coalescer?
+  /// Called when a shard's connection has broken.
+  var onDetach: () -> Void = {}
 
   init(_ bounds: Bounds, coalescer: Coalescer? = nil) {
     self.bounds = bounds

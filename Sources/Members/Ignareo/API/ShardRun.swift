@@ -11,8 +11,8 @@ internal import Net
 ///
 /// If the coordinator reads too slowly, queued tasks do not start, so the number of running tasks bounds the buffered
 /// results. If the exchange breaks, the tasks keep running for a grace period, during which the coordinator can
-/// re-attach. After that, running tasks are canceled and unstarted tasks are handed back (returned to the coordinator,
-/// which can send them elsewhere). The results are retained much longer.
+/// re-attach. After that, they are stopped or handed back (returned to the coordinator, which can send them elsewhere)
+/// as `GraceMachine` decides. The results are retained much longer.
 ///
 /// Guarded by: the task pool's event loop.
 final class ShardRun: @unchecked Sendable {
@@ -55,8 +55,10 @@ final class ShardRun: @unchecked Sendable {
   private var durableLines = 0
   /// Charges the unsent results to the node's memory budget for response bodies.
   private lazy var bodyReservation = pool.bodyBudget.map { BodyReservation(of: $0) }
-  /// Ends the grace period. It is set when the exchange breaks.
-  private var graceTimer: LoopTimer?
+  /// The process that sent the shard, as gossip knows it.
+  private let senderProcess: MemberProcessID?
+  /// Nil until the first exchange breaks or is replaced, which for most shards is never.
+  private var grace: ShardGrace?
   /// Runs while the shard is finished and has no reader. Discards the shard when it fires.
   private var retentionTimer: LoopTimer?
   /// Reports to the coordinator which tasks have not started yet. The report calls these tasks "held".
@@ -82,6 +84,7 @@ final class ShardRun: @unchecked Sendable {
     id = parameters.id
     batch = parameters.batch
     sender = parameters.sender
+    senderProcess = parameters.process
     self.pool = pool
     self.registry = registry
     self.policy = policy
@@ -125,7 +128,7 @@ final class ShardRun: @unchecked Sendable {
     endIfDone()
   }
 
-  /// Records that a task has finished, or is being handed back without having started.
+  /// Records that a task has finished, or is being handed back.
   ///
   /// - Parameters:
   ///   - held: how long the task waited for a resource, such as a connection.
@@ -239,7 +242,11 @@ final class ShardRun: @unchecked Sendable {
   var endedCount: Int { indexes.count - records.count }
   var isAttached: Bool { outlet.isReading }
   /// Whether the exchange broke and the grace period is still running, so that the coordinator may re-attach.
-  var isAwaitingCoordinator: Bool { isDetached && graceTimer != nil }
+  var isAwaitingCoordinator: Bool { isDetached && grace?.isWaiting == true }
+  /// The shard's grace period, if the exit of its coordinator would earn any task an extension.
+  var graceInNeedOfEvidence: ShardGrace? { hasTasksAtStake && grace?.needsEvidence == true ? grace : nil }
+  /// Whether the shard may have unfinished tasks that are not repeatable.
+  private var hasTasksAtStake: Bool { !isRepeatable && !hasEnded }
   /// Whether the exchange broke before all results were sent.
   var isDetached: Bool { if case .discarded = phase { false } else { outlet.isDetached } }
   /// The number of results so far.
@@ -284,10 +291,13 @@ final class ShardRun: @unchecked Sendable {
   /// Streams the results to `exchange`, starting after the line that the coordinator names. Aborts the previous
   /// exchange, if any.
   func attach(_ exchange: HTTPExchange, _ resumption: ShardResumption) {
-    cancelTimers()
+    retentionTimer.take()?.cancel()
+    let isOnProbation = currentGrace().attached(resumption, hasTasksAtStake: hasTasksAtStake)
     flush()
     registry?.markActive(self)
-    outlet.attach(exchange, after: resumption.after)
+    outlet.attach(
+      exchange, after: resumption.after,
+      ackTimeout: isOnProbation ? GraceLimits.probationAckTimeout : GraceLimits.ackTimeout)
     startReporter.begin()
   }
 
@@ -305,19 +315,34 @@ final class ShardRun: @unchecked Sendable {
     case .disconnected:
       window?.release(through: .max)
       pool.log.info("shard_detached", ["shard": id.text, "coordinator": sender.name])
-      graceTimer = pool.loop.schedule(after: registry?.bounds.grace ?? .zero) { [weak self] in self?.endGrace() }
-      if hasEnded { becomeIdle() }
+      currentGrace().detached()
+      if hasEnded { becomeIdle() } else { registry?.onDetach() }
     }
   }
 
-  /// Ends the grace period: hands back the unstarted tasks, and cancels the running ones.
-  private func endGrace() {
-    graceTimer = nil
+  private func currentGrace() -> ShardGrace {
+    let current =
+      grace
+      ?? ShardGrace(registry?.bounds.grace ?? .zero, reader: (sender, senderProcess), pool: pool) { [weak self] in
+        self?.perform($0)
+      }
+    grace = current
+    return current
+  }
+
+  private func perform(_ verdict: GraceMachine.Verdict) {
+    guard verdict != .recovered else { return outlet.setAckTimeout(GraceLimits.ackTimeout) }
     guard !hasEnded else { return }
-    let unfinished = records.count
+    let unfinished = records(of: nil)
     if !hasHandedBackUnstarted { registry?.handBackDetached(of: sender.name) }
-    _ = cancel(nil)
-    pool.log.info("shard_broken", ["shard": id.text, "coordinator": sender.name, "cancelled": "\(unfinished)"])
+    pool.evict(unfinished, verdict == .extend ? .restartable : .all)
+    guard verdict == .extend else {
+      let count = "\(unfinished.count)"
+      return pool.log.info("shard_broken", ["shard": id.text, "coordinator": sender.name, "cancelled": count])
+    }
+    if !hasEnded { grace?.extend(records.values) }
+    let effect = "its non-restartable tasks continue, because the coordinator's process is gone"
+    pool.log.info("shard_extended", ["shard": id.text, "coordinator": sender.name, "effect": effect])
   }
 
   /// Starts the retention period of a shard that has finished and has no reader.
@@ -334,11 +359,6 @@ final class ShardRun: @unchecked Sendable {
     registry?.markIdle(self)
   }
 
-  private func cancelTimers() {
-    graceTimer.take()?.cancel()
-    retentionTimer.take()?.cancel()
-  }
-
   /// Returns the tasks in `heldForBackpressure` to the pool's queue.
   private func requeueHeld() {
     guard !heldForBackpressure.isEmpty else { return }
@@ -352,14 +372,14 @@ final class ShardRun: @unchecked Sendable {
 
   /// Passes a task's result to `writer`. A large result is serialized off the event loop.
   ///
-  /// - Parameter hasBegun: false if the task never started on this node. The result line includes this flag only when
-  ///   it is false.
+  /// - Parameter hasBegun: false if the task is handed back or cannot run on this node.
   private func write(
     _ index: Int, _ outcome: TaskOutcome, startedAt: Instant?, held: Duration = .zero, duration: Duration,
     hasBegun: Bool = true, remarks: AttemptRemarks = AttemptRemarks()
   ) {
     var result = AttemptResult(
-      index: index, outcome: AttemptResult.Outcome(outcome, startedAt: startedAt, hasBegun: hasBegun),
+      index: index,
+      outcome: AttemptResult.Outcome(outcome, startedAt: startedAt, hasBegun: hasBegun, lastWrite: remarks.lastWrite),
       startedMilliseconds: ((startedAt ?? MonotonicClock.now) - receivedAt).inMilliseconds,
       durationMilliseconds: duration.inMilliseconds, heldMilliseconds: held.inMilliseconds)
     result.lateMilliseconds = remarks.lateMilliseconds
@@ -378,6 +398,7 @@ final class ShardRun: @unchecked Sendable {
     flush()
     phase = .ended
     startReporter.stop()
+    grace?.tasksDidEnd()
     outlet.close()
     if outlet.isDetached { becomeIdle() }
   }
@@ -403,7 +424,8 @@ final class ShardRun: @unchecked Sendable {
   /// - Parameter isReleased: whether the coordinator has confirmed that it no longer needs the shard.
   func discard(isReleased: Bool) {
     guard phase != .discarded else { return }
-    cancelTimers()
+    grace.take()?.cancel()
+    retentionTimer.take()?.cancel()
     registry?.remove(self, isReleased: isReleased)
     let wasRunning = phase == .running
     let wasUnread = outlet.isDetached
@@ -423,7 +445,7 @@ final class ShardRun: @unchecked Sendable {
 }
 
 extension AttemptResult.Outcome {
-  fileprivate init(_ outcome: TaskOutcome, startedAt: Instant?, hasBegun: Bool) {
+  fileprivate init(_ outcome: TaskOutcome, startedAt: Instant?, hasBegun: Bool, lastWrite: String?) {
     switch outcome {
     case .ok(let value): self = .ok(value.bytes)
     case .error(let failure):
@@ -439,7 +461,7 @@ extension AttemptResult.Outcome {
       error.hadResponse = failure.hadResponse
       error.hasFailedToLoad = failure.hasFailedToLoad
       self = .error(error)
-    case .cancelled: self = .cancelled(mayHaveActed: startedAt != nil)
+    case .cancelled: self = .cancelled(mayHaveActed: startedAt != nil, lastWrite: lastWrite)
     }
   }
 }

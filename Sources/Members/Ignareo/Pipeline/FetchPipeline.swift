@@ -118,7 +118,7 @@ final class FetchPipeline {
     }
     do { return try await download(save) } catch is S3Upload.KeyWasTaken
       // Another writer created the S3 object during the upload. Start over once if the task is safe to repeat.
-      where context.run.shared.declaredRepeatable ?? plan.isRepeatable
+      where fetcher.declaredRepeatable ?? plan.isRepeatable
     {
       return try await download(save)
     }

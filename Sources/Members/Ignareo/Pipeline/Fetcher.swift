@@ -23,6 +23,22 @@ struct Fetcher {
   var redirectSource: RedirectSource?
   /// The request's access to the response cache. The owner of this fetcher caches the response after accepting it.
   var cache: CachedFetch?
+  /// Whether the submitter declared the request safe to repeat, on its task or on its step of a flow.
+  var declaredRepeatable: Bool?
+  /// Set if the request is a flow's write.
+  var write: FlowWrite?
+
+  init(
+    context: TaskContext, visit: Visit? = nil, isSaved: Bool = false, addressLog: AddressLog? = nil,
+    cache: CachedFetch? = nil
+  ) {
+    self.context = context
+    self.visit = visit
+    self.isSaved = isSaved
+    self.addressLog = addressLog
+    self.cache = cache
+    declaredRepeatable = context.run.shared.declaredRepeatable
+  }
 
   /// Returns the response, or throws if its status is not one that the request expects.
   ///
@@ -46,6 +62,7 @@ struct Fetcher {
   private func prepare(_ outgoing: inout HTTPClientRequest, for request: FetchRequest) {
     outgoing.configure(for: request)
     outgoing.cookies = CookieJar()
+    outgoing.isIdempotent = declaredRepeatable
     outgoing.addressLog = addressLog
     outgoing.redirectSource = redirectSource
     // `pass` is the attempt's connection to the node's rate limiter. An expected 429 or 503 must not cause a pause.
@@ -88,7 +105,7 @@ struct Fetcher {
   /// Builds the chain of layers, from the innermost to the outermost.
   @inline(never)
   private func layers(for request: FetchRequest) -> any FetchLayer {
-    var layer: any FetchLayer = Transport(context: context)
+    var layer: any FetchLayer = Transport(context: context, write: write)
     if let directory = context.runner.checkedSite?.directory {
       layer = DirectoryLayer(directory: directory, context: context, next: layer)
     }

@@ -96,6 +96,8 @@ final class Attempt: @unchecked Sendable {
 
   /// Whether the runner has taken the attempt from its queue and counted that in `startGroup`.
   var isPickedUp = false
+  /// Whether the `AttemptLog` has the attempt's start.
+  var isLogged = false
   var phase = Phase.waiting
 
   /// - Parameter startGroup: replaces the record's group, for an attempt that runs without a pool.
@@ -128,6 +130,17 @@ final class Attempt: @unchecked Sendable {
   var heldSince: Instant?
 
   var isHeld: Bool { if case .held = phase { true } else { false } }
+
+  var isRepeatable: Bool { declaredRepeatable ?? prepared.isRepeatable }
+
+  /// Whether the attempt is a flow that is not repeatable only because of writes that it may never get to.
+  var isRestartableUntilWrite: Bool { prepared.isFlow && !prepared.isRepeatable && declaredRepeatable == nil }
+
+  /// Whether the attempt, which has begun, is non-restartable: it cannot start again elsewhere, because it is not
+  /// repeatable and, if it is a flow, has begun a write.
+  func isNonRestartable(_ run: TaskRun) -> Bool {
+    isRestartableUntilWrite ? run.shared.remarks.lastWrite != nil : !isRepeatable
+  }
 
   /// The attempt's run time so far. Nil if the attempt was cancelled before it began.
   var spanUntilNow: AttemptSpan? {
@@ -178,6 +191,10 @@ struct AttemptRemarks: Sendable {
   /// The details that a worker process reported, if such a process ran the task.
   var worker: WorkerReport?
   var warnings: TaskWarnings?
+  /// The step, method and URL of the latest write that a flow has begun.
+  var lastWrite: String?
+  /// Whether the node has stopped a flow before its first write, so that it starts again elsewhere.
+  var isHandedBack = false
 
   mutating func recordLateness(_ late: Duration) { lateMilliseconds = max(lateMilliseconds ?? 0, late.inMilliseconds) }
 }

@@ -9,7 +9,8 @@ internal import Synchronization
 ///
 /// The journal records a task as sent as soon as the node has it, even if the task is only queued, and records its
 /// result only after an `fsync`. After a crash, the journal alone would therefore leave the outcome of many tasks
-/// unknown. This log narrows them down to the tasks whose requests were really in flight.
+/// unknown. This log narrows them down to the tasks whose requests were really in flight. A flow that can start again
+/// until its first write is logged as started only with that write.
 ///
 /// A line must be written before its request is sent, so the write happens on the event loop. The line goes only to the
 /// OS page cache, which survives a crash of the process.
@@ -34,12 +35,14 @@ package final class AttemptLog: Sendable {
   }
 
   func recordStart(of attempt: Attempt) {
-    if let index = attempt.index { append { $0.member("start", index) } }
+    guard !exchange(&attempt.isLogged, with: true), let index = attempt.index else { return }
+    append { $0.member("start", index) }
   }
 
   func recordEnd(of attempt: Attempt, _ outcome: TaskOutcome, _ span: AttemptSpan) {
     guard let index = attempt.index else { return }
     func appendResult(_ status: String, _ name: String, _ detail: JSONValue) {
+      recordStart(of: attempt)
       append {
         $0.member("index", index)
         $0.member("status", status)
@@ -56,9 +59,12 @@ package final class AttemptLog: Sendable {
     case .error(let failure):
       // A `no_effect` line records that the task can safely be sent again, although it had started.
       let mayRunAgain = failure.isRetryable || failure.isAccessDenied || failure.pausesBatch
-      if mayRunAgain, !failure.mayHaveTakenEffect { return append { $0.member("no_effect", index) } }
+      if mayRunAgain, !failure.mayHaveTakenEffect {
+        if attempt.isLogged { append { $0.member("no_effect", index) } }
+        return
+      }
       // A failure is logged as a result only if the task is unsafe to repeat and the connection was not lost.
-      guard failure.code != .lost, !(attempt.declaredRepeatable ?? attempt.prepared.isRepeatable) else { return }
+      guard failure.code != .lost, !attempt.isRepeatable else { return }
       let error = JSONValue.writing { failure.write(into: &$0) }
       appendResult("error", "error", error.setting("may_have_executed", to: .bool(failure.mayHaveTakenEffect)))
     case .ok, .cancelled: break

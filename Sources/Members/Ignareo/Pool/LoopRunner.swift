@@ -243,6 +243,9 @@ package final class LoopRunner: @unchecked Sendable {
     // A task that is not `http` or `flow` runs in a worker process. Log its start early, because the loop that manages
     // the process may hand the task over before this loop is notified.
     if let attemptLog, FetchKind(type: attempt.typeName) == nil { attemptLog.recordStart(of: attempt) }
+    if let attemptLog, attempt.isRestartableUntilWrite {
+      run.shared.beforeFirstWrite = { [weak attempt] in if let attempt { attemptLog.recordStart(of: attempt) } }
+    }
     attempt.phase = .held(run)
     attempt.heldSince = attempt.heldSince ?? MonotonicClock.now
     attempt.pass?.noteHold(.capacity)
@@ -255,7 +258,7 @@ package final class LoopRunner: @unchecked Sendable {
     }
     run.shared.whenBegun = { [self] in
       // An HTTP task logs its start only here, when its request is about to be sent.
-      if let attemptLog, FetchKind(type: attempt.typeName) != nil { attemptLog.recordStart(of: attempt) }
+      if !attempt.isRestartableUntilWrite { attemptLog?.recordStart(of: attempt) }
       switch attempt.phase {
       case .held(let run): begin(attempt, run, reportTo: delivery)
       // The attempt was cancelled while it was held, and its cleanup code has since acquired the connection or process.
@@ -356,15 +359,18 @@ package final class LoopRunner: @unchecked Sendable {
     run.cancel(reason)
   }
 
-  /// Cancels an attempt that has not begun, so that its coordinator can run it elsewhere. An attempt that has begun
-  /// continues.
-  func handBack(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
+  /// Cancels an attempt if the eviction includes it.
+  func evict(_ attempt: Attempt, _ eviction: Eviction, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void)
+  {
     switch attempt.phase {
     // Another loop has already handed the attempt to a worker process, so it is too late to withdraw it.
-    case .held(let run) where run.shared.startClaim?.withdraw() == false: break
-    case .waiting, .starting, .held: stop(attempt, .requested, reportTo: delivery)
-    case .running, .skipped, .cleaningUp, .abandoned, .finished: break
+    case .held(let run) where run.shared.startClaim?.withdraw() == false, .running(let run, _, _):
+      guard eviction.includes(attempt, run) else { return }
+      run.shared.remarks.isHandedBack = attempt.isRestartableUntilWrite && !attempt.isNonRestartable(run)
+    case .waiting, .starting, .held: break
+    case .skipped, .cleaningUp, .abandoned, .finished: return
     }
+    stop(attempt, .requested, reportTo: delivery)
   }
 
   /// Reports the outcome after the attempt's body has returned. For an abandoned attempt, whose outcome was already

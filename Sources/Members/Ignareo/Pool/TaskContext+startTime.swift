@@ -10,6 +10,7 @@ extension TaskContext {
     let shared = run.shared
     shared.setTimeoutPaused(true)
     defer { shared.setTimeoutPaused(false) }
+    shared.resumesAt = MonotonicClock.now + WallClock.now.duration(to: time)
     // Sleep in steps, because the wall clock may be adjusted in the meantime.
     while case let remaining = WallClock.now.duration(to: time) - StartTime.leadTime, remaining > .zero {
       try await sleep(min(remaining, .seconds(10)))

@@ -30,6 +30,8 @@ package final class TaskPool: @unchecked Sendable {
   @exclusivity(unchecked) private var startQueue = FairStartQueue<TaskRecord>()
   /// Whether the pool has stopped accepting tasks, because the node is shutting down.
   private(set) var isDraining = false
+  /// The number of directly registered tasks that an eviction has cancelled.
+  private(set) var lostDirectTasks = 0
   /// Measures the node's recent throughput.
   @exclusivity(unchecked) var meter: LoadMeter
   /// The metrics of each task type.
@@ -299,7 +301,7 @@ package final class TaskPool: @unchecked Sendable {
 
   /// Only directly registered tasks are retried here. A shard's task is retried by its coordinator.
   private func mayRetry(_ record: TaskRecord, _ failure: TaskFailure) -> Bool {
-    guard case .node = record.owner, let task = record.checkedTask else { return false }
+    guard case .node = record.owner, !record.isEvicted, let task = record.checkedTask else { return false }
     return failure.isRetryable && record.attemptsBegun < task.attempts
       && (task.isRepeatable || !failure.mayHaveTakenEffect)
   }
@@ -337,15 +339,17 @@ package final class TaskPool: @unchecked Sendable {
     record.checkedTask = nil
     switch record.owner {
     case .node:
+      // A task that is `stopping` was cancelled by a client or by its deadline.
+      if record.isEvicted, case .cancelled = outcome, !record.isStopping { lostDirectTasks += 1 }
       registry.move(record, to: .ended(result))
       retainedBytes += result.bytes
     case .shard(let shard, let index):
       registry.remove(record)
       record.state = .ended(result)
-      // Only a task that is handed back to its coordinator without having started is reported as not begun.
-      let hasBegun = record.firstStart != nil || !record.isHandedBack
+      var isHandedBack = record.isEvicted && record.firstStart == nil
+      if case .cancelled = outcome, record.remarks.isHandedBack { isHandedBack = true }
       shard.taskEnded(
-        index, result, startedAt: record.firstStart, held: record.heldDuration, hasBegun: hasBegun,
+        index, result, startedAt: record.firstStart, held: record.heldDuration, hasBegun: !isHandedBack,
         remarks: record.remarks)
     }
     let joins = record.joins
@@ -385,21 +389,40 @@ extension TaskPool {
 
   /// Returns the shard tasks that have not begun to their coordinators, which can immediately run them on other nodes.
   func handBack(_ records: [TaskRecord]) {
+    evict(records.filter { if case .shard = $0.owner { true } else { false } }, .unstarted)
+  }
+
+  /// Stops those of the tasks that the eviction includes.
+  func evict(_ records: some Sequence<TaskRecord>, _ eviction: Eviction) {
     loop.assertCurrent()
     let now = MonotonicClock.now
     for record in records {
-      guard case .shard = record.owner else { continue }
-      record.isHandedBack = true
+      record.isEvicted = true
       switch record.state {
       case .queued, .heldBack: end(record, .cancelled, span: nil, at: now)
+      case .backingOff(let timer) where eviction != .unstarted:
+        timer.cancel()
+        end(record, .cancelled, span: nil, at: now)
       case .running(let attempt), .waitingToStart(let attempt):
         let runner = runners[attempt.runnerIndex]
-        runner.loop.execute { [self] in runner.handBack(attempt, reportTo: receive) }
+        runner.loop.execute { [self] in runner.evict(attempt, eviction, reportTo: receive) }
       case .backingOff, .stopping, .ended: break
       }
     }
     purgeCancelled()
+    if isDraining { notifyIfIdle() }
   }
+
+  /// Applies the eviction to all tasks, in slices that let the loops do other work in between.
+  func evict(_ eviction: Eviction) async {
+    let records = registry.unfinished
+    for start in stride(from: 0, to: records.count, by: Limits.tasksPerTurn) {
+      evict(records[start...].prefix(Limits.tasksPerTurn), eviction)
+      try? await loop.sleep(for: .zero)
+    }
+  }
+
+  var isIdle: Bool { registry.running + registry.queued == 0 }
 
   package func cancelAll() {
     for record in registry.unfinished { cancel(record) }
@@ -407,7 +430,7 @@ extension TaskPool {
   }
 
   private func notifyIfIdle() {
-    guard registry.running + registry.queued == 0, !idleCallbacks.isEmpty else { return }
+    guard isIdle, !idleCallbacks.isEmpty else { return }
     let callbacks = idleCallbacks
     idleCallbacks = []
     for callback in callbacks { callback() }

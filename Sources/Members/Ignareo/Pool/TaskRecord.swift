@@ -57,9 +57,9 @@ package final class TaskRecord: @unchecked Sendable {
   var heldDuration = Duration.zero
   /// The details, such as warnings, that the last attempt reported in addition to its outcome.
   var remarks = AttemptRemarks()
-  /// Whether the task is to be returned to its coordinator unless it has begun, for example because the node is
-  /// draining.
-  var isHandedBack = false
+  /// Whether an `Eviction` has reached the task. It makes no further attempt here, and a shard's task that has not
+  /// begun returns to its coordinator.
+  var isEvicted = false
   /// The failure that caused the latest retry. The task's status shows it during the backoff.
   var lastFailure: TaskFailure?
   /// Cancels the task when its `deadline_s` expires.
@@ -108,6 +108,8 @@ package final class TaskRecord: @unchecked Sendable {
     case .ended: nil
     }
   }
+
+  var isStopping: Bool { if case .stopping = state { true } else { false } }
 
   package var hasEnded: Bool {
     if case .ended = state { true } else { false }

@@ -51,6 +51,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
     /// The runner's callback for `begin()`, which schedules the timeout. Non-nil only until the attempt begins.
     @exclusivity(unchecked) var whenBegun: (() -> Void)?
+    /// Called when a flow is about to send its first write.
+    var beforeFirstWrite: (() -> Void)?
     /// An atomic flag that keeps an attempt from being both begun and handed back. Set only for a task that runs in a
     /// worker process. Another event loop may manage that process and give it the task before this loop calls
     /// `begin()`, so each loop must win the flag before it acts.
@@ -77,6 +79,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
     /// The earliest time at which the attempt's next request may be sent, if the task scheduled one with `start_at` or
     /// `wait_until`. Unrelated to `begin()`.
     @exclusivity(unchecked) var startTime: Instant?
+    /// When the latest wait for a `start_at` or `wait_until` time ends. The timeout is paused until then.
+    var resumesAt = Instant.zero
     /// The details, such as warnings, that the attempt reports in addition to its outcome.
     @exclusivity(unchecked) var remarks = AttemptRemarks()
     /// The number of attempts that remain after this one. A task uses it to decide whether to fail and be retried, or

@@ -1,6 +1,6 @@
 internal import HTTP
 package import Loop
-internal import Messages
+package import Messages
 internal import Net
 internal import Role
 
@@ -36,6 +36,21 @@ package final class EmbeddedNode: Sendable {
 
   /// The response body of `GET /status`. Must be read on the node's loop.
   package var status: [UInt8] { service.status(name: Self.name, version: Release.version) }
+
+  /// Stops accepting tasks, and stops the flows that can start again. Must be called on the node's loop.
+  package func stopRestartableFlows() async {
+    service.pool.drain {}
+    await service.pool.evict(.restartableFlows)
+  }
+
+  /// Returns once all tasks have ended. Those that can start again are stopped after `timeout`, and the others run
+  /// until their own timeouts. Must be called on the node's loop, after `stopRestartableFlows`.
+  ///
+  /// - Parameter onWait: called with the tasks that remain, at the start and then every few seconds if they change.
+  package func finishTasks(within timeout: Duration, onWait: @escaping @Sendable (DrainWait) -> Void) async {
+    service.taskDrain.onWait = onWait
+    try? await service.taskDrain.awaitTasks(NodeDrain.Policy(timeout: timeout, eviction: .restartable))
+  }
 
   /// Cancels the remaining tasks and stops the worker processes.
   package func close() async { await service.close() }

@@ -49,9 +49,10 @@ package enum NodeRole {
       service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated
       serve(service, membership, resources, lifecycle)
       started(Node(name: membership.name, httpAddress: http.description, lifecycle: lifecycle))
+      let policy = NodeDrain.Policy(drainTimeout: configuration.cluster.drainTimeout)
       return RoleLifecycle.Running(
-        membership: membership, http: http, drain: { await service.drain() }, close: { await service.close() },
-        unfinishedDirectTaskCount: { service.directTaskCount })
+        membership: membership, http: http, drain: { await service.drain(policy) }, close: { await service.close() },
+        boundsOwnDrain: true, lostDirectTasks: { service.pool.lostDirectTasks })
     }
   }
 
@@ -102,6 +103,7 @@ package enum NodeRole {
   ) {
     let status = { service.status(name: membership.name, version: Release.version, resources: resources.latest) }
     service.onSlownessChange = { isSlow in membership.updateMeta { $0.isSlow = isSlow } }
+    service.api.shards.watch.hasExited = { await ExitProbe(membership).hasExited($0) }
     let loadPoller = LoadPoller(
       membership: membership, client: service.client, requestBuilder: lifecycle.credentials.requestBuilder,
       mode: .onDemand)

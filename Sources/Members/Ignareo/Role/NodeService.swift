@@ -18,6 +18,7 @@ package final class NodeService: @unchecked Sendable {
   /// Monitors the lag and the HTTP client statistics of all loops.
   let loopWatch: LoopWatch
   let api: NodeAPI
+  let taskDrain: NodeDrain
   private(set) var server: HTTPServer?
   private var tickTimer: LoopTimer?
   private let connectionsPerHost: Int
@@ -99,6 +100,7 @@ package final class NodeService: @unchecked Sendable {
     self.workers = workers
     self.loopWatch = loopWatch
     self.pool = pool
+    taskDrain = NodeDrain(pool)
     loop = loops[0]
     api = NodeAPI(pool: pool, shards: shards) { pool.load(lags: loopWatch.lags) }
   }
@@ -148,6 +150,7 @@ package final class NodeService: @unchecked Sendable {
     memberLoad.taskTypes = pool.types.names
     memberLoad.repeatableTypes = pool.types.repeatableNames
     memberLoad.resources = resources
+    memberLoad.drainWait = taskDrain.wait
     var writer = JSONWriter()
     writer.object { object in
       object.member("name", name)
@@ -193,22 +196,25 @@ package final class NodeService: @unchecked Sendable {
 
   /// Stops accepting tasks. Returns once all accepted tasks have ended and all results have been delivered to their
   /// readers: shard streams, WebSockets and `?wait=` requests. A coordinator whose connection broke still counts as a
-  /// reader during the grace period. Cancelling the calling task ends the wait for readers.
-  package func drain() async {
-    await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
-      loop.execute { [self] in
-        pool.drain { continuation.resume() }
-        api.drain()
+  /// reader during the grace period. Cancelling the calling task ends the wait.
+  func drain(_ policy: NodeDrain.Policy = NodeDrain.Policy(drainTimeout: nil)) async {
+    _ = await loop.spawn { [self] in
+      let deadline = MonotonicClock.now + policy.timeout
+      pool.drain {}
+      api.drain()
+      try await taskDrain.awaitTasks(policy)
+      // All results have been written at this point, but some may still be buffered for a slow reader.
+      let isBounded = policy.eviction == .all
+      let flushDeadline = max(deadline, MonotonicClock.now + (isBounded ? Limits.drainFlushTimeout : policy.timeout))
+      while true {
+        let now = MonotonicClock.now
+        let awaitsCoordinator =
+          (now < deadline || !isBounded) && api.shards.isAwaitingCoordinator(forRepeatable: now < deadline)
+        guard awaitsCoordinator || now < flushDeadline && server?.hasUnsentResponses == true else { return }
+        try await loop.sleep(for: Limits.drainPoll)
       }
-    }
-    // All results have been written at this point, but some may still be buffered for a slow reader.
-    while server?.hasUnsentResponses == true || api.awaitsCoordinators {
-      do { try await loop.sleep(for: Limits.drainPoll) } catch { return }
-    }
+    }.join()
   }
-
-  /// The number of unfinished tasks that clients registered directly with this node, rather than with a coordinator.
-  var directTaskCount: Int { pool.registry.unfinished.count { if case .node = $0.owner { true } else { false } } }
 
   /// Cancels the remaining tasks, waits for their cleanup, and closes everything. All loops except the first are
   /// stopped.

@@ -102,7 +102,7 @@ final class StoreSink: ReplaySink {
   /// save.
   private var mayUseRanges: Bool { request.method == "GET" && !request.headers.contains("range") }
   /// False if the submitter has declared that the task is not safe to repeat.
-  private var mayResend: Bool { context.run.shared.declaredRepeatable != false }
+  private var mayResend: Bool { fetcher.declaredRepeatable != false }
   private var canResume: Bool { offset > 0 && version.validator != nil }
 
   /// Receives the whole body. Call `finish` or `abandon` next.

@@ -1,6 +1,5 @@
 internal import Clockwork
 internal import Flow
-internal import HTTP
 internal import JSON
 internal import Loop
 internal import Messages
@@ -110,8 +109,8 @@ struct FlowRun {
           return .failed(FlowFailure(failure, of: request))
         }
         shared.remarks.stepRetries += 1
-        // A failed request with an unsafe method may have had a side effect, even if its retry succeeds.
-        if failure.mayHaveTakenEffect, !HTTPMethod.isSafe(request.verb.uppercased()) { shared.noteEffect() }
+        // A failed request may have had its side effect, even if its retry succeeds.
+        if failure.mayHaveTakenEffect, request.hasEffect { shared.noteEffect() }
         try await context.sleep(delay)
       }
     }
@@ -120,8 +119,7 @@ struct FlowRun {
   /// Returns the delay before a failed request is retried within this attempt, or nil if the request must not be
   /// retried.
   private func retryDelay(after failure: TaskFailure, of request: FlowRequest) -> Duration? {
-    // The submitter's declaration of whether the task is safe to repeat overrides the HTTP method.
-    let isRepeatable = shared.declaredRepeatable ?? HTTPMethod.isIdempotent(request.verb.uppercased())
+    let isRepeatable = request.declaredRepeatable ?? shared.declaredRepeatable ?? !request.isWrite
     // Retry here only if a new attempt would repeat successful requests, and the request is not part of a polling step.
     // The failure must be retryable, and sending the request again must not duplicate a side effect. The task must also
     // have attempts left, and must not be cancelled.

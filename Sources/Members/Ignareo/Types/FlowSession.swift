@@ -131,6 +131,8 @@ final class FlowSession {
     // Django and others refuse a login over HTTPS that has no `Referer`.
     pipeline.fetcher.visit = Visit(
       cookies: cookies, referrer: trail?.referrer, acceptsLoginPage: true, readsCookies: true)
+    pipeline.fetcher.declaredRepeatable = request.declaredRepeatable ?? context.run.shared.declaredRepeatable
+    if request.isWrite { pipeline.fetcher.write = FlowWrite(plan.request, step: request.pointer, context.run.shared) }
     if let save = plan.save {
       if file == nil {
         files = files ?? FlowFiles(flow: flow, masks: masks)

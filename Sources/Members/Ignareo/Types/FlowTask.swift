@@ -30,6 +30,9 @@ enum FlowTask {
       var task = PreparedTask(isRepeatable: plan.isRepeatable, waitsForSlot: true) { context in
         // Adding tasks requires a batch. Check this before any request is sent.
         if plan.addsTasks, context.run.shared.batch == nil { throw AdditionBuffer.noBatch }
+        if context.run.shared.declaredRepeatable == true, let step = plan.firstDeclaredWrite {
+          throw contradiction(at: "/args\(step)/repeatable")
+        }
         let session = FlowSession(flow: value, overrides: overrides, isLogin: purpose != .task)
         observe(session)
         var run = FlowRun(plan, session, context)
@@ -40,9 +43,16 @@ enum FlowTask {
         return value
       }
       task.observesStartTime = true
+      task.isFlow = true
       task.parsedBytes = plan.stepCount * Limits.flowStepBytes
       return task
     }
+  }
+
+  private static func contradiction(at pointer: String) -> TaskFailure {
+    TaskFailure(
+      .badArguments, "\(pointer) is false, but the task is declared repeatable; remove one of the two",
+      mayHaveTakenEffect: false, pointer: pointer)
   }
 }
 

@@ -23,7 +23,8 @@ package final class TaskType: Sendable {
   private let compile: (@Sendable (JSONValue, FetchCompiler) throws(ArgumentError) -> PreparedTask)?
 
   package init(
-    name: String, summary: String, timeout: Duration = .seconds(60), isRepeatable: Bool = false, schema: JSONValue,
+    name: String, summary: String, timeout: Duration = TaskLimits.defaultTimeout, isRepeatable: Bool = false,
+    schema: JSONValue,
     prepare: @escaping @Sendable (JSONValue) throws(TaskFailure) -> PreparedTask
   ) {
     self.name = name
@@ -37,7 +38,7 @@ package final class TaskType: Sendable {
 
   /// Creates a built-in type, whose arguments are parsed with a `FetchCompiler` (see `compile`).
   init(
-    name: String, summary: String, timeout: Duration = .seconds(60), schema: JSONValue,
+    name: String, summary: String, timeout: Duration = TaskLimits.defaultTimeout, schema: JSONValue,
     compile: @escaping @Sendable (JSONValue, FetchCompiler) throws(ArgumentError) -> PreparedTask
   ) {
     self.name = name
@@ -77,6 +78,8 @@ package struct PreparedTask: Sendable {
   /// Whether `run` itself delays its first request until the task's scheduled start time, and so can be called shortly
   /// before that time.
   var observesStartTime = false
+  /// Whether `run` reports each of its writes as a `FlowWrite`, so that it can start again until the first one.
+  var isFlow = false
   /// The memory that the parsed arguments use in addition to their JSON text.
   var parsedBytes = 0
   /// For a page of a crawl, the deduplication key (`once`) that a link to this page would get. The key keeps the crawl

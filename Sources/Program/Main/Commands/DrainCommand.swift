@@ -3,6 +3,7 @@ import Flags
 import HTTP
 import JSON
 import Loop
+import Messages
 
 /// `ignareo drain`, which shuts down a node gracefully.
 extension Command {
@@ -13,8 +14,8 @@ extension Command {
       NODE is a name from `ignareo nodes`, which also shows the progress. --coordinator accepts the HTTP address of \
       any member.
       Draining has the same effect as SIGTERM. To stop a coordinator, send it SIGTERM on its host.
-      The node's --drain-timeout limits --wait. Exit status 1 means that the node died, or that tasks were lost with \
-      it. A task that runs again on another node is not lost.
+      --wait says how many tasks the node waits for, and until when at most. Exit status 1 means that the node died, \
+      or that tasks were lost with it. A task that runs again on another node is not lost.
       """,
     flags: ClusterClient.flags + [Flag("wait", .boolean, "return when the node has left", env: .ignored)]
   ) { flags in
@@ -53,6 +54,7 @@ enum DrainCommand {
     var progress = DrainProgress(before: node)
     _ = try await requestDrain(name, client)
     let start = MonotonicClock.now
+    var throttle = DrainWait.Throttle()
     while true {
       try await client.loop.sleep(for: pollInterval)
       let nodeStatus: JSONValue
@@ -61,6 +63,9 @@ enum DrainCommand {
         throw Failure(
           "\(Table.printable(name)) is no longer listed, as after a restart of the coordinator, so how its drain "
             + "ended is not known. Its log has the event `stopped` if it has left")
+      }
+      if let wait = DrainWait(nodeStatus[DrainWait.name]), throttle.admits(wait, at: MonotonicClock.now) {
+        Terminal.say("ignareo drain: \(Table.printable(name)) is \(wait.text)")
       }
       guard let outcome = progress.update(nodeStatus, elapsed: MonotonicClock.now - start) else { continue }
       if client.wantsJSON { Terminal.write(summary(outcome, of: name, progress).line) }
@@ -105,7 +110,7 @@ enum DrainCommand {
     let texts = losses.filter { $0.0 > 0 }.map { "\(Quantity.counted($0, "task")) \($1)" }
     guard !texts.isEmpty else { return }
     throw Failure(
-      "\(node) has left, but lost \(texts.joined(separator: ", and ")). To give tasks more time, raise the node's "
-        + "--drain-timeout")
+      "\(node) has left, but lost \(texts.joined(separator: ", and ")). A node without --drain-timeout lets "
+        + "started tasks finish")
   }
 }

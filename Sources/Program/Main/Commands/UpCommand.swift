@@ -12,7 +12,8 @@ extension Command {
     examples: ["ignareo up", "ignareo up --nodes 8 --data ignareo-data"],
     details: """
       Prints one line when all members are ready, with the coordinator's URL and the members' process ids.
-      Ctrl-C or SIGTERM finishes running tasks, then exits 0. A second signal stops all members immediately.
+      Ctrl-C or SIGTERM drains the nodes and then the coordinator, and exits 0. Queued tasks continue at the next start.
+      A second signal stops all members immediately.
       If a node dies, it is reported and the others continue. If the coordinator or the last node dies, all stop.
       Other node flags can be set in the environment, such as IGNAREO_CAPACITY.
       """,
@@ -30,7 +31,8 @@ extension Command {
         env: .read),
       Flag("log-format", .value("text|json"), "log format of all members (default text)", env: .read),
       Flag(
-        "drain-timeout", .value("SECONDS"), "how long running tasks may take to finish at shutdown (default 30)",
+        "drain-timeout", .value("SECONDS"),
+        "time for all tasks at shutdown (default: 30, but non-restartable ones finish)",
         env: .read),
     ],
     run: runUp)
@@ -44,12 +46,10 @@ private func runUp(_ flags: ScannedFlags) throws -> ExitCode {
   plan.nodes = try flags["nodes", .integer(in: 1...256)] ?? plan.nodes
   plan.httpPort = try flags["http-port", .integer(in: 0...65_535)] ?? plan.httpPort
   plan.dataDirectory = flags.text("data") ?? plan.dataDirectory
-  plan.drainTimeout = try flags["drain-timeout", .seconds] ?? plan.drainTimeout
+  plan.drainTimeout = try flags["drain-timeout", .seconds]
   // The flags that every child process gets.
-  plan.sharedFlags = [
-    "--log-level", level.rawValue, "--log-format", format.rawValue,
-    "--drain-timeout", "\(plan.drainTimeout.inSeconds)",
-  ]
+  plan.sharedFlags = ["--log-level", level.rawValue, "--log-format", format.rawValue]
+  if let timeout = plan.drainTimeout { plan.sharedFlags += ["--drain-timeout", "\(timeout.inSeconds)"] }
   let memory = try flags["memory", .size] ?? MachineMemory.bytes / 2
   plan.sharedFlags += ["--memory", "\(max(1, (memory >> 20) / (plan.nodes + 1)))MiB"]
   plan.sharedFlags += flags.values("allow-host").flatMap { ["--allow-host", $0] }

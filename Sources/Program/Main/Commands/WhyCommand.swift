@@ -82,6 +82,7 @@ enum WhyCommand {
       return ["It waits for nothing: \(ended) have ended\(failed)."]
     }
     var lines = ["\(Quantity.count(batch.running)) running, \(Quantity.count(batch.queued)) queued."]
+    lines += response["silent_node"].map(silentNode) ?? []
     // If the storage limit is reached, the caller explains that itself, so add nothing unless the batch is also paused.
     guard batch.fullStorage == nil || batch.isPaused else { return lines }
     if batch.isPaused {
@@ -108,7 +109,9 @@ enum WhyCommand {
       lines.append("It is open: more tasks may come, \(source).")
     }
     if let detail = response["detail"]?.string { lines.append(detail) }
-    if let secondsLeft = batch.secondsLeft, secondsLeft > 0, response["silent_lease"] == nil {
+    if let secondsLeft = batch.secondsLeft, secondsLeft > 0,
+      (response["silent_lease"] ?? response["silent_node"]) == nil
+    {
       lines.append("At this rate it takes \(Quantity.span(seconds: secondsLeft)) more.")
     }
     return lines
@@ -137,6 +140,21 @@ enum WhyCommand {
     ]
   }
 
+  /// Explains that non-repeatable tasks wait until their silent node must have stopped them.
+  private static func silentNode(_ wait: JSONValue) -> [String] {
+    let tasks = Quantity.counted(wait["tasks"]?.int ?? 0, "non-repeatable task")
+    let time = Quantity.span(seconds: wait["unknown_in_s"]?.double ?? 0)
+    let lines = [
+      "Node \(wait["node"]?.string ?? "?") does not respond, and may still be running \(tasks).",
+      "Unless it returns, the result is unknown once the node must have stopped, in \(time) at most.",
+    ]
+    guard wait["extension"]?.bool == true else { return lines }
+    return lines + [
+      "That includes the extension which a node gives such tasks when its coordinator restarts. After --grace, "
+        + "cancelling ends the wait, but does not stop a task until the node returns."
+    ]
+  }
+
   /// Describes up to three groups of nodes that have a problem.
   ///
   /// - Parameters:
@@ -161,6 +179,7 @@ enum WhyCommand {
   /// - Parameter showsReason: false if the caller explains why the task is waiting.
   static func task(_ response: JSONValue, showsReason: Bool = true) -> [String] {
     var lines = ["Task \(response["index"]?.int ?? 0) is \(response["state"]?.string ?? "?")."]
+    lines += response["silent_node"].map(silentNode) ?? []
     if let lease = response["silent_lease"] {
       lines += unresponsiveLeaseHolder(lease)
     } else if showsReason, let reason = response["waiting_for"]?.string {

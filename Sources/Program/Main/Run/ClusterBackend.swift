@@ -22,10 +22,10 @@ import Role
 final class ClusterBackend: JobBackend, @unchecked Sendable {
   /// The default of `max_body_bytes`, used to estimate how much memory a result needs.
   private static let resultBytes = 1 << 20
-  /// The timeout of an attempt if no task sets one.
-  private static let defaultTimeout = Duration.seconds(60)
   /// Extra time for a result to reach the journal after its request has ended.
   private static let drainMargin = Duration.seconds(5)
+  /// How long a stopping job waits for the last results of its embedded node to reach the journal.
+  private static let storeTimeout = Duration.seconds(65)
   /// How long a stopping job waits for requests in flight that are safe to repeat, such as reads.
   private static let readDrainTimeout = Duration.seconds(2)
   /// With `--events`, a job with more tasks than this journals to disk, because the reading program may be slow.
@@ -79,8 +79,9 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     failures = FailureWatch(plan, tasks, client, view)
   }
 
-  /// How long to wait for the requests in flight after the batch is paused.
-  private var drainTimeout: Duration { (tasks.longestTimeout ?? Self.defaultTimeout) + Self.drainMargin }
+  /// How long to wait for the requests in flight after the batch is paused. An embedded node lets non-restartable tasks
+  /// run for longer.
+  private var drainTimeout: Duration { (tasks.longestTimeout ?? TaskLimits.defaultTimeout) + Self.drainMargin }
 
   /// Whether `coordinator`, the `--coordinator` value of an earlier run, refers to the cluster that this run uses. Nil
   /// means an embedded cluster.
@@ -430,19 +431,23 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         running = try await client.setPaused(true, id)["running"]?.int
       }
     } catch { if error.code != "batch_ended" { view.alert("\(error)") } }
+    if !tasks.hasTimedFlows { await cluster?.stopRestartableFlows() }
     guard waits, tasks.hasSideEffects else {
       // Wait briefly for the requests in flight if a later run or the reading program can use their results.
       let areResultsNeeded = plan.resumeDirectory != nil || plan.job.emitsResults && view.failure == nil
       if areResultsNeeded { await cluster?.waitUntilIdle(within: Self.readDrainTimeout) }
       return running == 0
     }
-    if running ?? 0 > 0 {
-      view.inform("waiting for the requests in flight; killing the command would leave their outcome unknown")
-    }
     if let cluster {
-      await cluster.waitUntilIdle(within: drainTimeout)
-    } else if (try? await poll(id, within: drainTimeout) { $0.running == 0 }) == nil {
-      view.alert("some responses have not arrived; `ignareo results \(id)` shows what became of their requests")
+      await cluster.finishTasks(within: drainTimeout) { [self] wait in
+        client.loop.execute { [self] in view.inform("\(wait.text); \(DrainWait.secondSignalWarning)") }
+      }
+      await cluster.waitUntilIdle(within: Self.storeTimeout)
+    } else {
+      if running ?? 0 > 0 { view.inform("waiting for the requests in flight; \(DrainWait.secondSignalWarning)") }
+      if (try? await poll(id, within: drainTimeout) { $0.running == 0 }) == nil {
+        view.alert("some responses have not arrived; `ignareo results \(id)` shows what became of their requests")
+      }
     }
     return (try? await status(of: id)).map { $0.hasEnded || $0.isPaused && $0.running == 0 } ?? false
   }

@@ -3,6 +3,7 @@ import Coordinator
 import Flags
 import Ignareo
 import Loop
+import Messages
 import Role
 
 /// A coordinator and a node that run in this process, each on its own event loop, connected as in a real cluster.
@@ -59,6 +60,15 @@ final class EmbeddedCluster: @unchecked Sendable {
       coordinator.update(node: EmbeddedNode.name, port: Self.nodePort, status: status, tags: tags)
     }
     heartbeat = node.loop.schedule(after: interval) { [self] in reportLoad(every: interval) }
+  }
+
+  /// Makes the node take no more tasks, and stop the flows that a later run can start again. The caller pauses the
+  /// batch first.
+  func stopRestartableFlows() async { await node.loop.spawn { [node] in await node.stopRestartableFlows() }.value }
+
+  /// See `EmbeddedNode.finishTasks`.
+  func finishTasks(within timeout: Duration, onWait: @escaping @Sendable (DrainWait) -> Void) async {
+    await node.loop.spawn { [node] in await node.finishTasks(within: timeout, onWait: onWait) }.value
   }
 
   /// Waits until no task is in flight, or until the timeout expires. The caller pauses the batch first.

@@ -1,14 +1,16 @@
 import Clockwork
 import Glibc
+import JSON
 import Loop
+import Messages
 import Net
 import Role
 
 /// The local cluster of `ignareo up`: a coordinator and nodes (its members), each in a child process, joined through
 /// gossip.
 ///
-/// The coordinator starts first, because the nodes join through it. It also stops first, so that the nodes can still
-/// run its outstanding tasks while it drains.
+/// The coordinator starts first, because the nodes join through it. It stops last, so that it stores the results of
+/// the nodes' last tasks.
 ///
 /// Guarded by: the loop's thread.
 final class LocalCluster: @unchecked Sendable {
@@ -18,12 +20,13 @@ final class LocalCluster: @unchecked Sendable {
     var dataDirectory = "ignareo-data"
     /// Flags that are passed unchanged to every member, such as `--log-level`.
     var sharedFlags: [String] = []
-    var drainTimeout = Duration.seconds(30)
+    var drainTimeout: Duration?
   }
 
-  /// The time that a member gets after its drain timeout to leave the cluster and save its list of peers, before it is
-  /// killed.
-  private static let graceAfterDrain = Duration.seconds(12)
+  /// The time that a member gets after `--drain-timeout` to stop its tasks and leave the cluster, before it is killed.
+  private static let graceAfterDrain = Duration.seconds(20)
+  /// How often the draining nodes are asked what they wait for.
+  private static let drainPollInterval = Duration.milliseconds(500)
   /// How long to wait for the coordinator to discover all nodes.
   private static let discoveryTimeout = Duration.seconds(10)
 
@@ -68,8 +71,10 @@ final class LocalCluster: @unchecked Sendable {
       Terminal.say("ignareo up: \(failure)")
       status = .failed
     }
-    await stop(coordinator.map { [$0] } ?? [])
+    let reporting = loop.spawn { [self] in try await reportDrain() }
     await stop(nodes)
+    reporting.cancel()
+    await stop(coordinator.map { [$0] } ?? [])
     return mustStopAtOnce ? .interrupted : status
   }
 
@@ -175,16 +180,37 @@ final class LocalCluster: @unchecked Sendable {
     }
   }
 
-  /// Asks the children to drain, and waits until they exit. Kills them after a timeout or a second signal.
+  /// Asks the children to drain, and waits until they exit. Kills them after a second signal, or if they overrun
+  /// `--drain-timeout`.
   private func stop(_ children: [MemberProcess]) async {
     for child in children { child.send(SIGTERM) }
-    let timer = loop.schedule(after: plan.drainTimeout + Self.graceAfterDrain) {
-      for child in children { child.send(SIGKILL) }
+    let timer = plan.drainTimeout.map {
+      loop.schedule(after: $0 + Self.graceAfterDrain) { for child in children { child.send(SIGKILL) } }
     }
-    defer { timer.cancel() }
+    defer { timer?.cancel() }
     while children.contains(where: { !$0.hasEnded }) {
       if mustStopAtOnce { for child in children { child.send(SIGKILL) } }
       await waitForChange()
+    }
+  }
+
+  /// Says what the draining nodes wait for, until the calling task is cancelled.
+  private func reportDrain() async throws {
+    let http = HTTPClient(loop: loop)
+    defer { http.close() }
+    var throttle = DrainWait.Throttle()
+    while true {
+      try await loop.sleep(for: Self.drainPollInterval)
+      var waits: [DrainWait] = []
+      for case .ready(let node) in nodes.map(\.state) {
+        let status = try? await ClusterClient(http, base: "http://\(node.http)").withoutWaiting.fetchJSON("/status")
+        if let wait = DrainWait(status?[DrainWait.name]) { waits.append(wait) }
+      }
+      guard let until = waits.map(\.until).max(),
+        case let wait = DrainWait(tasks: waits.reduce(0) { $0 + $1.tasks }, until: until),
+        throttle.admits(wait, at: loop.now)
+      else { continue }
+      Terminal.say("ignareo up: \(wait.text); \(DrainWait.secondSignalWarning)")
     }
   }
 

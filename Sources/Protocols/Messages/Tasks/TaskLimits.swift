@@ -4,6 +4,8 @@ package enum TaskLimits {
   package static let maxBytes = 1 << 20
   package static let attemptsRange = 1...1_000
   package static let priorityRange = -100...100
+  /// The timeout of an attempt if neither its task nor its type sets one.
+  package static let defaultTimeout = Duration.seconds(60)
   /// The maximum timeout, deadline or delay: 30 days.
   package static let maxTimeoutSeconds = 2_592_000.0
   /// The maximum number of node tags that a task may require.

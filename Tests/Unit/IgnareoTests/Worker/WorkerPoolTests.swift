@@ -67,7 +67,7 @@ struct WorkerPoolTests {
         switch record.state {
         case .running(let attempt), .waitingToStart(let attempt):
           guard case .held(let run) = attempt.phase else { fallthrough }
-          run.runner.handBack(attempt) { _ in }
+          run.runner.evict(attempt, .unstarted) { _ in }
         default: Issue.record("the task is \(record.state)")
         }
       }

@@ -160,7 +160,11 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// aborts any unfinished response.
   func release(_ transfer: HTTPTransfer) {
     switch state {
-    case .reserved(let current), .busy(let current): if current === transfer { close() }
+    case .reserved(let current): if current === transfer { close() }
+    // After a plain close, TCP would keep retransmitting the request, which could take effect minutes after its sender
+    // has given up.
+    case .busy(let current):
+      if current === transfer { close(resetting: responseState == .awaitingHead && !tcp.isAcknowledged) }
     case .idle, .relaying, .closed: break
     }
   }

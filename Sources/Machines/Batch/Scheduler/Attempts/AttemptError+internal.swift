@@ -23,12 +23,13 @@ extension AttemptResult {
     switch outcome {
     case .ok: true
     case .error(let error): error.hasBegun && error.mayHaveActed
-    case .cancelled(let mayHaveActed): mayHaveActed
+    case .cancelled(let mayHaveActed, _): mayHaveActed
     case .notBegun, .lostTask: false
     }
   }
 
-  /// Whether the node returned the task unstarted, because the node is draining or was asked to return it.
+  /// Whether the node returned the task unstarted, or a flow before its first write, because the node is draining or
+  /// was asked to return it.
   var wasHandedBack: Bool {
     if case .error(let error) = outcome { !error.hasBegun && error.code == .rejected } else { false }
   }

@@ -20,15 +20,18 @@ struct Settlement: Sendable {
 
   /// The reason why an attempt was lost. `inherited` means that an earlier coordinator sent the attempt.
   private enum LossCause {
-    case connection, inherited, cancelledByNode, nodeLeft
+    case connection, inherited, nodeLeft, unconfirmedCancellation
+    case cancelledByNode(lastWrite: String?)
 
     func text(node: String) -> String {
       switch self {
       case .connection: "the connection to node \(node) was lost"
       case .inherited: "Ignareo restarted and lost track of the attempt"
+      case .unconfirmedCancellation: "it was cancelled, but node \(node) does not respond and may still be running it,"
       case .nodeLeft: "node \(node) left the cluster"
-      case .cancelledByNode:
+      case .cancelledByNode(let lastWrite):
         "node \(node) cancelled it, on shutdown or at the end of its grace period,"
+          + (lastWrite.map { " after it had begun the write \($0)," } ?? "")
       }
     }
   }
@@ -136,7 +139,7 @@ struct Settlement: Sendable {
     case .error(let error): fail(result, error, attemptOverride, of: shard, &ledger)
     case .notBegun: requeueUnstarted(result.index, of: shard, nil, &ledger)
     case .lostTask(let error): ledger.finish(result.index, of: shard, .error, .error(error), result)
-    case .cancelled(let mayHaveActed):
+    case .cancelled(let mayHaveActed, let lastWrite):
       if ledger.batches[batch].isCancelled {
         // The attempt counts unless the task was still waiting on the node (held), in which case its rate limit charge
         // is refunded.
@@ -148,7 +151,7 @@ struct Settlement: Sendable {
         ledger.finish(result.index, of: shard, .cancelled, .none, result)
       } else if !Deadlines.finishIfOverdue(result.index, of: shard, mayHaveActed: mayHaveActed, result, &ledger) {
         // The coordinator did not request the cancellation, so the node must be shutting down.
-        lose(result.index, of: shard, .cancelledByNode, mayHaveActed: mayHaveActed, &ledger)
+        lose(result.index, of: shard, .cancelledByNode(lastWrite: lastWrite), mayHaveActed: mayHaveActed, &ledger)
       }
     }
   }
@@ -347,6 +350,15 @@ struct Settlement: Sendable {
     release(repeatable, from: shard, .broken, &ledger)
     for index in repeatable { ledger.agenda.cancel(index, in: shard) }
     ledger.endIfDone(batch)
+  }
+
+  /// Ends cancelled non-repeatable tasks as `unknown`, without waiting for their node.
+  func abandon(_ tasks: [Int], in shard: ShardID, _ ledger: inout Ledger) {
+    for index in tasks where ledger.isOutstanding(index, in: shard) {
+      ledger.release(index, from: shard)
+      lose(index, of: shard, .unconfirmedCancellation, mayHaveActed: true, &ledger)
+    }
+    ledger.endIfDone(ledger.shards[shard].batch)
   }
 
   /// Removes tasks that have no result from a shard, and ends or requeues each according to `end`. If the node went

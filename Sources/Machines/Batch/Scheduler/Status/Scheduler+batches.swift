@@ -179,6 +179,15 @@ extension Scheduler {
     ledger.shards.contains(shard) && ledger.isOutstanding(index, in: shard)
   }
 
+  /// The shard's unfinished tasks that must not run twice, and whether a client has cancelled each or its batch.
+  func nonRepeatableTasks(in shard: ShardID) -> [(index: Int, isCancelled: Bool)] {
+    guard ledger.shards.contains(shard), ledger.shards[shard].remaining > 0 else { return [] }
+    let batch = ledger.shards[shard].batch
+    return ledger.outstanding(in: shard).filter { !ledger.batches[batch].tasks[$0].isRepeatable }.map {
+      ($0, ledger.batches[batch].isCancelled || ledger.batches[batch].cancellation(of: $0) == .always)
+    }
+  }
+
   /// Returns the index of the shard's only unfinished task, or nil unless there is exactly one. The dispatcher uses
   /// this to attribute a result whose index is unreadable.
   func onlyTask(of shard: ShardID) -> Int? {

@@ -9,6 +9,9 @@ import Messages
 ///   The same holds if the coordinator journaled the task as sent and crashed before sending it, because the node can
 ///   prove that the task never arrived.
 /// - However long a coordinator is down, a task that has finished on a live node gets its result.
+/// - However long a coordinator's process is gone from a machine that responds, no task ends as `unknown` that would
+///   have finished within its timeout.
+/// - A task that ends as `unknown` has stopped, unless its client has cancelled it.
 /// - No task ends with the error `rejected` unless a node's process has ended.
 struct GraceChecker {
   /// The latest send of a task to a node.
@@ -64,14 +67,14 @@ struct GraceChecker {
   private(set) var failures: [Finding] = []
   private var deliveries: [BatchTask: Delivery] = [:]
   private var partitions: [Link: Downtime] = [:]
-  /// Downtime from either a partition or a stopped coordinator.
+  /// Downtime from either a partition or a coordinator's machine without power.
   private var outages: [Link: Downtime] = [:]
   private var hasProcessEnded = false
 
-  /// Records whether the coordinator is running (`isUp`), and whether the node is partitioned from it (`isCut`).
-  mutating func observe(seat: Int, isUp: Bool, node: Int, isCut: Bool, at now: Instant) {
+  /// Records whether the coordinator's machine is off, and whether the node is partitioned from it (`isCut`).
+  mutating func observe(seat: Int, isHostOff: Bool, node: Int, isCut: Bool, at now: Instant) {
     partitions[Link(seat: seat, node: node), default: Downtime()].observe(isDown: isCut, at: now)
-    outages[Link(seat: seat, node: node), default: Downtime()].observe(isDown: isCut || !isUp, at: now)
+    outages[Link(seat: seat, node: node), default: Downtime()].observe(isDown: isCut || isHostOff, at: now)
   }
 
   mutating func received(_ run: VirtualRun) {
@@ -94,6 +97,9 @@ struct GraceChecker {
     deliveries[BatchTask(batch: run.batch, index: run.index)]?.isRetained = true
   }
 
+  /// Records that an attempt is stopped after more than its timeout.
+  mutating func timedOut(_ run: VirtualRun) { deliveries[BatchTask(batch: run.batch, index: run.index)] = nil }
+
   /// Forgets earlier deliveries of the shard's tasks, because they are being sent again or the node's response was
   /// corrupted.
   mutating func forget(_ shard: Shard, of batch: Int) {
@@ -105,15 +111,17 @@ struct GraceChecker {
     deliveries = deliveries.filter { $0.value.node != node }
   }
 
-  mutating func ended(_ result: TaskEnd, of batch: VirtualBatch, at now: Instant) {
+  /// - Parameter isRunning: whether a node still has an attempt of the task.
+  mutating func ended(_ result: TaskEnd, of batch: VirtualBatch, isRunning: Bool, at now: Instant) {
     if case .failure(.rejected, _) = result.detail, !hasProcessEnded {
       reportViolation("is rejected at \(now.text), and no node has gone down", result, batch)
     }
-    // A task that is canceled, by its client or its deadline, may be interrupted after a side effect, so it may end as
-    // `unknown`.
-    guard result.status == .unknown, !batch.isCancelRequested, batch.tasks[result.index].traits.deadline == 0,
+    guard result.status == .unknown, !batch.isCancelRequested,
       let delivery = deliveries[BatchTask(batch: batch.number, index: result.index)]
     else { return }
+    if isRunning { reportViolation("is unknown at \(now.text), but n\(delivery.node) still runs it", result, batch) }
+    // A task that its deadline cancels may be interrupted after a side effect, so it may end as `unknown`.
+    guard batch.tasks[result.index].traits.deadline == 0 else { return }
     // A retained result survives any coordinator downtime, so only a long partition excuses its loss.
     let downtime = (delivery.isRetained ? partitions : outages)[Link(seat: batch.seat, node: delivery.node)]
     guard downtime?.wasLong(after: delivery.at, at: now) != true else { return }

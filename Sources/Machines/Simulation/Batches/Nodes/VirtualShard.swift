@@ -8,6 +8,8 @@ import Messages
 ///
 /// A life is a number that identifies one coordinator process, from its start to its exit.
 struct VirtualShard {
+  enum Period { case grace, `extension`, retention }
+
   /// The index of the coordinator that sent the shard.
   let seat: Int
   /// That coordinator's identity, by which nodes recognize it across restarts.
@@ -26,8 +28,10 @@ struct VirtualShard {
   var unfinished: Set<Int>
   /// The results so far, in the order of the result stream.
   var results: [AttemptResult] = []
-  /// Whether the shard has had no reader for the entire grace period, after which its tasks are stopped.
-  var isPastGrace = false
+  let isRepeatable: Bool
+  var grace = GraceMachine(grace: .seconds(60))
+  /// What the shard's timer ends.
+  var period = Period.grace
   /// Decides when to report the tasks that have not started.
   var startReporter = StartReportMachine()
   /// The number of the request whose response streams the results, or nil if there is none.
@@ -37,6 +41,7 @@ struct VirtualShard {
 
   init(_ shard: Shard, seat: Int, owner: Int, life: Int, isRepeatable: Bool, at now: Instant) {
     self.owner = owner
+    self.isRepeatable = isRepeatable
     senderLife = life
     startReporter.isUrgent = !isRepeatable
     self.seat = seat
@@ -54,11 +59,10 @@ struct VirtualShard {
   }
 
   /// Records which coordinator process has attached to the shard.
-  mutating func attach(to request: VirtualRequest) {
+  mutating func attach(to request: VirtualRequest, at now: Instant) {
+    period = .grace
+    grace.attached(isOnProbation: life == request.life && !isRepeatable && !unfinished.isEmpty, at: now)
     life = request.life
     localID = request.shard
   }
-
-  /// Whether the shard has had no reader since `readerGeneration` had the given value.
-  func isUnread(since generation: Int) -> Bool { reader == nil && self.readerGeneration == generation }
 }

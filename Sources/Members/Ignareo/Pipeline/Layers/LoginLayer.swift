@@ -59,7 +59,7 @@ struct LoginLayer: FetchLayer {
     case (.unavailable, .missing):
       let cause = "\(event), and no page responded that shows whether the login still works"
       let shared = context.run.shared
-      if request.method == "GET", shared.declaredRepeatable != false, shared.attemptsLeft > 0 {
+      if request.method == "GET", request.isIdempotent != false, shared.attemptsLeft > 0 {
         throw TaskFailure.badResponse(cause)
       }
       shared.warn(.check(.loginPage), cause)

@@ -7,11 +7,14 @@ internal import Net
 /// client, subject to the node's per-host rate limits, which the attempt's `pass` enforces.
 struct Transport: FetchLayer {
   let context: TaskContext
+  var write: FlowWrite?
 
   /// Creates the transfer for a request. The library's `Session` uses this function too. The attempt is the transfer's
   /// observer, through which the transfer gets the attempt's secrets.
   @inline(__always)
-  static func transfer(for request: consuming HTTPClientRequest, in attempt: TaskRun.Shared) -> HTTPTransfer {
+  static func transfer(
+    for request: consuming HTTPClientRequest, in attempt: TaskRun.Shared, as write: FlowWrite? = nil
+  ) -> HTTPTransfer {
     if let trace = attempt.trace, !request.headers.contains(TraceParent.field) {
       request.headers.add(TraceParent.field, trace.headerValue(.random(in: 1 ... .max)))
     }
@@ -19,9 +22,9 @@ struct Transport: FetchLayer {
     request.gate = attempt.pass
     // DNS lookups are queued fairly by group, and each batch is one group.
     request.lookupGroup = attempt.pass?.group ?? 0
-    request.isIdempotent = attempt.declaredRepeatable
+    request.isIdempotent = request.isIdempotent ?? attempt.declaredRepeatable
     if case .none = request.body {} else { request.requiresCompleteUpload = true }
-    return attempt.runner.client.transfer(for: request, observer: attempt)
+    return attempt.runner.client.transfer(for: request, observer: write ?? attempt)
   }
 
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
@@ -54,7 +57,7 @@ struct Transport: FetchLayer {
   /// of a suspended task.
   @inline(never)
   private func makeTransfer(_ request: inout HTTPClientRequest, into sink: any BodySink) -> HTTPTransfer {
-    let transfer = Self.transfer(for: request, in: context.run.shared)
+    let transfer = Self.transfer(for: request, in: context.run.shared, as: write)
     transfer.sink = sink
     return transfer
   }

@@ -1,0 +1,56 @@
+package import Clockwork
+import Messages
+
+/// Decides when a node stops the tasks of a shard whose results no coordinator reads.
+///
+/// A coordinator that is only cut off reports the non-repeatable tasks as `unknown` soon after the grace period, so
+/// they must have stopped by then. A coordinator whose process is gone reports nothing, and its successor waits longer.
+/// Silence cannot tell the two apart, so only evidence of the second earns the tasks an extension.
+package struct GraceMachine: Sendable {
+  package enum Verdict: Sendable {
+    /// The re-attachment has passed its probation, so the outage is over.
+    case recovered
+    /// Stop all tasks.
+    case stop
+    /// Stop the tasks that can start again elsewhere. The others get their extension.
+    case extend
+  }
+
+  private let grace: Duration
+  private var graceEnd: Instant?
+  private var probationEnd: Instant?
+  private var isCoordinatorGone = false
+
+  package init(grace: Duration) { self.grace = grace }
+
+  /// When to call `wake`; nil if nothing is due.
+  package var deadline: Instant? { probationEnd ?? graceEnd }
+
+  /// Whether `coordinatorIsGone` would change the verdict.
+  package var needsEvidence: Bool { graceEnd != nil && probationEnd == nil && !isCoordinatorGone }
+
+  /// The shard's connection broke.
+  package mutating func detached(at now: Instant) {
+    probationEnd = nil
+    graceEnd = graceEnd ?? now + grace
+  }
+
+  /// The process that last read the shard is known to have ended.
+  package mutating func coordinatorIsGone() { if needsEvidence { isCoordinatorGone = true } }
+
+  /// A coordinator has re-attached.
+  ///
+  /// - Parameter isOnProbation: whether the coordinator is counting down to `unknown`. It continues if the response
+  ///   gets lost, so the request alone must not restart the grace period.
+  package mutating func attached(isOnProbation: Bool, at now: Instant) {
+    isCoordinatorGone = false
+    graceEnd = isOnProbation ? graceEnd ?? now + grace : nil
+    probationEnd = isOnProbation ? now + GraceLimits.probation : nil
+  }
+
+  package mutating func wake(at now: Instant) -> Verdict? {
+    guard let deadline, deadline <= now else { return nil }
+    graceEnd = nil
+    return probationEnd.take() != nil ? .recovered : isCoordinatorGone ? .extend : .stop
+  }
+}

@@ -1,0 +1,81 @@
+internal import Clockwork
+internal import Gate
+internal import Loop
+internal import Messages
+
+/// Runs the `GraceMachine` of one shard, and the extensions of its tasks, on the event loop's timers.
+///
+/// Guarded by: the task pool's event loop.
+final class ShardGrace {
+  /// The coordinator process that last requested the shard's results.
+  private(set) var reader: (sender: ShardSender, process: MemberProcessID?)
+  private var machine: GraceMachine
+  private let pool: TaskPool
+  private var timer: LoopTimer?
+  private var extensionTimers: [LoopTimer] = []
+  private let perform: (GraceMachine.Verdict) -> Void
+
+  init(
+    _ grace: Duration, reader: (ShardSender, MemberProcessID?), pool: TaskPool,
+    perform: @escaping (GraceMachine.Verdict) -> Void
+  ) {
+    machine = GraceMachine(grace: grace)
+    self.reader = reader
+    self.pool = pool
+    self.perform = perform
+  }
+
+  /// Whether the grace period is running.
+  var isWaiting: Bool { machine.deadline != nil }
+  var needsEvidence: Bool { machine.needsEvidence }
+
+  func detached() {
+    machine.detached(at: pool.loop.now)
+    schedule()
+  }
+
+  func coordinatorIsGone() { machine.coordinatorIsGone() }
+
+  /// - Parameter hasTasksAtStake: whether the shard has unfinished tasks that could end `unknown`.
+  /// - Returns: whether the attachment is on probation.
+  func attached(_ resumption: ShardResumption, hasTasksAtStake: Bool) -> Bool {
+    // A new process has inherited the shard, and waits for the extension as long as it gets no response.
+    let isOnProbation = hasTasksAtStake && resumption.sender.token == reader.sender.token
+    reader = (resumption.sender, resumption.process)
+    cancel()
+    machine.attached(isOnProbation: isOnProbation, at: pool.loop.now)
+    schedule()
+    return isOnProbation
+  }
+
+  /// Stops each of the tasks at the end of its extension, unless a coordinator attaches first.
+  func extend(_ records: some Sequence<TaskRecord>) {
+    let groups = Dictionary(grouping: records) { GraceLimits.extension(forTimeout: $0.checkedTask?.timeout) }
+    extensionTimers = groups.map { length, records in
+      pool.loop.schedule(after: length) { [pool] in pool.evict(records, .all) }
+    }
+  }
+
+  /// Call this when the shard's last task has ended. After an extension, a draining node gives a coordinator another
+  /// grace period to fetch the results.
+  func tasksDidEnd() {
+    guard !extensionTimers.isEmpty else { return }
+    cancel()
+    detached()
+  }
+
+  func cancel() {
+    timer.take()?.cancel()
+    for timer in exchange(&extensionTimers, with: []) { timer.cancel() }
+  }
+
+  private func schedule() {
+    timer?.cancel()
+    timer = machine.deadline.map { deadline in
+      pool.loop.schedule(at: deadline) { [weak self] in
+        guard let self, let verdict = machine.wake(at: deadline) else { return }
+        perform(verdict)
+      }
+    }
+  }
+}

@@ -1,0 +1,76 @@
+internal import Clockwork
+internal import Loop
+internal import Messages
+internal import Role
+
+/// Waits for the tasks of a node that is shutting down, and stops those that may not take any longer.
+///
+/// Guarded by: the task pool's event loop.
+final class NodeDrain: @unchecked Sendable {
+  /// When a drain stops tasks, and which ones. Any others run until their own timeouts.
+  struct Policy {
+    let timeout: Duration
+    let eviction: Eviction
+  }
+
+  /// Nil unless the drain is waiting for tasks.
+  private(set) var wait: DrainWait?
+  /// Called with each wait that is logged.
+  var onWait: (DrainWait) -> Void = { _ in }
+  private let pool: TaskPool
+  private var throttle = DrainWait.Throttle()
+
+  init(_ pool: TaskPool) { self.pool = pool }
+
+  /// Returns once all tasks have ended. The pool must be draining.
+  ///
+  /// - Throws: `CancellationError`.
+  func awaitTasks(_ policy: Policy) async throws {
+    let deadline = MonotonicClock.now + policy.timeout
+    defer { wait = nil }
+    try await awaitIdle(until: deadline, evictionAt: deadline, policy)
+    guard !pool.isIdle else { return }
+    if policy.eviction == .all {
+      pool.log.warning("drain_timeout", ["way_out": "without --drain-timeout, non-restartable tasks can finish"])
+    }
+    await pool.evict(policy.eviction)
+    throttle = DrainWait.Throttle()
+    try await awaitIdle(until: .distantFuture, evictionAt: deadline, policy)
+  }
+
+  private func awaitIdle(until end: Instant, evictionAt deadline: Instant, _ policy: Policy) async throws {
+    var nextSurvey = MonotonicClock.now
+    while !pool.isIdle, MonotonicClock.now < end {
+      if MonotonicClock.now >= nextSurvey {
+        await survey(evictionAt: deadline, policy)
+        nextSurvey = MonotonicClock.now + Limits.drainSurveyInterval
+      }
+      try await pool.loop.sleep(for: Limits.drainPoll)
+    }
+  }
+
+  private func survey(evictionAt deadline: Instant, _ policy: Policy) async {
+    let work = await UnfinishedWork(in: pool)
+    wait = DrainWait(tasks: work.tasks, by: policy.eviction == .all ? deadline : max(deadline, work.lastTimeout))
+    guard let wait, throttle.admits(wait, at: MonotonicClock.now) else { return }
+    pool.log.info("drain_waiting", ["tasks": "\(wait.tasks)", "at_most_until": wait.until.rfc3339])
+    onWait(wait)
+  }
+}
+
+extension NodeDrain.Policy {
+  /// The policy of `--drain-timeout`, which bounds all tasks only if it is given.
+  init(drainTimeout: Duration?) {
+    self.init(
+      timeout: drainTimeout ?? ClusterOptions.defaultDrainTimeout, eviction: drainTimeout == nil ? .restartable : .all)
+  }
+}
+
+extension DrainWait {
+  /// Nil if there are no tasks.
+  fileprivate init?(tasks: Int, by end: Instant) {
+    guard tasks > 0 else { return nil }
+    let seconds = (Double(WallClock.now.milliseconds) + (end - MonotonicClock.now).inMilliseconds) / 1_000
+    self.init(tasks: tasks, until: Timestamp(milliseconds: Int64(seconds.rounded(.up)) * 1_000))
+  }
+}

@@ -1,0 +1,33 @@
+internal import Fetch
+internal import Messages
+internal import Net
+
+/// Observes a write, which is a non-repeatable request of a flow. The write begins when it leaves the HTTP client's
+/// queues, so a flow whose write still waits for a rate limit can be handed back.
+///
+/// Guarded by: the attempt's loop. The node decides to hand a flow back on that loop too, so only one of the two
+/// happens.
+final class FlowWrite: TransferObserver {
+  private let attempt: TaskRun.Shared
+  private let name: String
+
+  /// - Parameter step: the JSON pointer of the request within the flow's arguments.
+  init(_ request: borrowing FetchRequest, step: String, _ attempt: TaskRun.Shared) {
+    self.attempt = attempt
+    let url = URLTarget.forDisplay(attempt.masks.reduce(request.url) { $1.text($0, mayBeTruncated: false) })
+    name = "/args\(step) (\(request.method) \(url.prefix(Limits.maxWriteURLCharacters)))"
+  }
+
+  var masks: [SecretMask] { attempt.masks }
+
+  func transferWaitDidChange(from old: RequestWait?, to new: RequestWait?) {
+    attempt.transferWaitDidChange(from: old, to: new)
+  }
+
+  func transferMayStart() -> Bool {
+    guard !attempt.remarks.isHandedBack, attempt.transferMayStart() else { return false }
+    attempt.remarks.lastWrite = name
+    attempt.beforeFirstWrite.take()?()
+    return true
+  }
+}

@@ -1,0 +1,215 @@
+"""Replacing a member, or pressing Ctrl-C, fails no task."""
+
+import json
+import pathlib
+import re
+import signal
+import socket
+import sys
+
+import pytest
+from harness import TIMEOUT_S, Site, finish, ignareo, post, results, start, until, write
+
+WORKER = """
+import json, pathlib, sys, time
+for line in sys.stdin:
+    with open("debits", "a") as debits:
+        debits.write("debit\\n")
+    while not pathlib.Path("finish").exists():
+        time.sleep(0.02)
+    print(json.dumps({"id": json.loads(line)["id"], "value": "transferred"}), flush=True)
+"""
+TRANSFER = {"task": "transfer"}
+
+
+def worker():
+    return "--worker", f"transfer={sys.executable} {write('worker.py', [WORKER])}"
+
+
+class Shop(Site):
+    """Has no stock, and holds each payment, until it opens."""
+
+    def __init__(self):
+        super().__init__(self.respond)
+
+    async def respond(self, request):
+        if request.path == "/pay":
+            await self.gate.wait()
+        return 200, {"available": self.gate.is_set()}
+
+    def buyer(self, number):
+        condition = {"from": "item.json", "pointer": "/available", "equals": True}
+        steps = [
+            {"post": f"{self.url}/login", "repeatable": True},
+            {"poll": {"get": f"{self.url}/item/{number}", "as": "item"}, "every_s": 0.5, "until": condition},
+            {"post": f"{self.url}/orders/{number}"},
+        ]
+        return {"task": "flow", "args": {"steps": steps}}
+
+    def payment(self):
+        return json.loads(post(f"{self.url}/pay"))
+
+    def wait_for_paths(self, count):
+        until(lambda: len(set(self.paths())) >= count)
+
+    def writes(self):
+        return sorted(path for path in self.paths() if path.startswith(("/orders", "/pay")))
+
+
+def submit(main, tasks):
+    return json.loads(main.call("/batches", {"tasks": tasks})[1])["id"]
+
+
+def status(main, batch):
+    return json.loads(main.call(f"/batches/{batch}")[1])
+
+
+def outcomes(main, batch):
+    return results(main.call(f"/batches/{batch}/results?follow=true")[1])
+
+
+def read_until(process, text):
+    return next(line for line in process.stderr if text in line)
+
+
+def test_a_rolling_replacement_with_default_flags_fails_no_task(cluster):
+    main, shop = cluster(nodes=0), Shop()
+    flags = {name: ("node", "--join", main.gossip, "--name", name, *worker()) for name in "ab"}
+    old = {name: main.member(*flags[name])[1] for name in "ab"}
+    batch = submit(main, [*map(shop.buyer, range(8)), shop.payment(), TRANSFER])
+    shop.wait_for_paths(10)
+    until(pathlib.Path("debits").exists)
+    drains = [start("drain", name, "--wait", "--coordinator", main.url) for name in "ab"]
+    # Only the buyers leave after 30 s.
+    until(lambda: status(main, batch)["queued"] == 8)
+    assert status(main, batch)["running"] == 2
+    shop.open_gate()
+    write("finish", [])
+    said = ""
+    for name, drain in zip("ab", drains, strict=True):
+        done = finish(drain)
+        assert done.returncode == 0, done.stderr
+        said += done.stderr
+        main.member(*flags[name], http=old[name]["http"], gossip=old[name]["gossip"])
+    assert re.search(r"is waiting for \d+ tasks?, for .* at most", said)
+    assert re.search(r"drain_waiting .*tasks=\d+ at_most_until=", pathlib.Path("log").read_text())
+    assert [(result["status"], result["attempts"]) for result in outcomes(main, batch)] == [("ok", 1)] * 10
+    assert shop.writes() == [*(f"/orders/{number}" for number in range(8)), "/pay"]
+    assert pathlib.Path("debits").read_text() == "debit\n"
+
+
+def test_a_flow_that_is_cut_off_names_its_last_write(cluster):
+    main, shop = cluster(node_flags=("--drain-timeout", "0.1")), Shop()
+    batch = submit(main, [{"task": "flow", "args": {"steps": [{"post": f"{shop.url}/pay"}]}}])
+    shop.wait_for(1)
+    main.members[1].terminate()
+    [result] = outcomes(main, batch)
+    assert result["status"] == "unknown"
+    assert f"/args/steps/0 (POST {shop.url}/pay)" in result["error"]["message"]
+
+
+def test_a_member_waits_for_a_port_that_is_in_use():
+    with socket.create_server(("127.0.0.1", 0)) as holder:
+        node = start("node", "--http", f"127.0.0.1:{holder.getsockname()[1]}", "--gossip", "127.0.0.1:0")
+        read_until(node, "port_in_use")
+    assert json.loads(node.stdout.readline())["event"] == "ready"
+    node.terminate()
+    assert finish(node).returncode == 0
+
+
+@pytest.mark.parametrize("second_signal", [False, True])
+def test_run_waits_for_writes_and_a_rerun_starts_the_waiting_flows_again(second_signal):
+    shop = Shop()
+    paying = {"task": "flow", "args": {"steps": [{"post": f"{shop.url}/pay"}]}}
+    write("tasks.ndjson", map(json.dumps, [paying, *map(shop.buyer, range(3))]))
+    command = "run", "tasks.ndjson", "--limit", "none", "-o", "out.ndjson"
+    job = start(*command)
+    shop.wait_for_paths(5)
+    job.send_signal(signal.SIGINT)
+    assert re.search("waiting for 1 task, .* at most.*second Ctrl-C .* unknown", read_until(job, "waiting for"))
+    if second_signal:
+        job.send_signal(signal.SIGINT)
+        job.wait(TIMEOUT_S)
+    shop.open_gate()
+    assert (finish(job).returncode, shop.writes()) == (130, ["/pay"])
+    ignareo(*command)
+    statuses = [result["status"] for result in results(pathlib.Path("out.ndjson").read_text())]
+    assert statuses == ["unknown" if second_signal else "ok", "ok", "ok", "ok"]
+    assert shop.writes() == ["/orders/0", "/orders/1", "/orders/2", "/pay"]
+
+
+def test_a_killed_run_starts_the_flows_again_that_had_not_written():
+    shop = Shop()
+    write("tasks.ndjson", [json.dumps(shop.buyer(0))])
+    job = start("run", "tasks.ndjson", "-o", "out.ndjson")
+    shop.wait_for_paths(2)
+    job.kill()
+    finish(job)
+    shop.open_gate()
+    assert (ignareo("run", "tasks.ndjson", "-o", "out.ndjson").returncode, shop.writes()) == (0, ["/orders/0"])
+
+
+def test_up_stores_the_last_results_and_keeps_the_queued_tasks():
+    shop = Shop()
+    write("tasks.ndjson", [json.dumps(shop.payment())] * 3)
+    command = "up", "--nodes", "1", "--http-port", "0"
+    up = start(*command, env={"IGNAREO_CAPACITY": "1"})
+    try:
+        url = json.loads(up.stdout.readline())["coordinator"]
+        batch = json.loads(ignareo("submit", "tasks.ndjson", "--detach", "--json", "--coordinator", url).stdout)["id"]
+        shop.wait_for(1)
+        up.send_signal(signal.SIGINT)
+        assert re.search("waiting for 1 task, .* at most.*second Ctrl-C .* unknown", read_until(up, "waiting for"))
+        shop.open_gate()
+        assert (finish(up).returncode, shop.writes()) == (0, ["/pay"])
+        up = start(*command)
+        url = json.loads(up.stdout.readline())["coordinator"]
+        done = ignareo("results", batch, "--follow", "--coordinator", url)
+        assert ([result["status"] for result in results(done.stdout)], len(shop.writes())) == (["ok"] * 3, 3)
+    finally:
+        up.kill()
+
+
+def start_transfer(cluster):
+    main = cluster(node_flags=("--grace", "1", *worker()), coordinator_flags=("--grace", "1"))
+    batch = submit(main, [TRANSFER])
+    until(pathlib.Path("debits").exists)
+    return main, batch
+
+
+def test_a_started_job_outlives_its_coordinator(cluster):
+    main, batch = start_transfer(cluster)
+    main.coordinator.kill()
+    until(lambda: "shard_extended" in pathlib.Path("log").read_text())
+    write("finish", [])
+    main.restart_coordinator()
+    assert outcomes(main, batch)[0]["status"] == "ok"
+
+
+@pytest.mark.parametrize("ending", ["return", "exit", "cancel"])
+def test_a_restarted_coordinator_waits_for_the_extension_on_a_silent_node(cluster, ending):
+    main, batch = start_transfer(cluster)
+    node = main.members[1]
+    until(pathlib.Path("data/peers").exists)
+    node.send_signal(signal.SIGSTOP)
+    main.restart_coordinator()
+    until(lambda: 0 < status(main, batch).get("silent_node", {}).get("unknown_in_s", 0) < 3_626)
+    assert status(main, batch)["silent_node"]["unknown_in_s"] > 3_500
+    assert "extension" in ignareo("why", batch, "--coordinator", main.url).stdout
+    if ending == "return":
+        write("finish", [])
+        node.send_signal(signal.SIGCONT)
+    elif ending == "exit":
+        node.kill()
+    else:
+        main.call(f"/batches/{batch}", method="DELETE")
+    assert outcomes(main, batch)[0]["status"] == ("ok" if ending == "return" else "unknown")
+
+
+def test_the_extension_of_an_inherited_task_is_as_long_as_its_timeout(cluster):
+    main, shop = cluster(coordinator_flags=("--grace", "1")), Shop()
+    batch = submit(main, [{**shop.payment(), "timeout_s": 200}])
+    shop.wait_for(1)
+    main.members[1].send_signal(signal.SIGSTOP)
+    main.restart_coordinator()
+    until(lambda: 200 < status(main, batch).get("silent_node", {}).get("unknown_in_s", 0) <= 228)

@@ -1,0 +1,47 @@
+import Clockwork
+import Gate
+import Messages
+import Testing
+
+@Suite("A node's grace period") struct GraceMachineTests {
+  private var machine = GraceMachine(grace: .seconds(60))
+
+  private func at(_ seconds: Int) -> Instant { .zero + .seconds(seconds) }
+
+  @Test("tasks stop in silence, and get an extension only on evidence", arguments: [false, true])
+  mutating func verdict(isGone: Bool) {
+    machine.detached(at: at(0))
+    if isGone { machine.coordinatorIsGone() }
+    #expect(machine.needsEvidence == !isGone && machine.wake(at: at(59)) == nil)
+    #expect(machine.wake(at: at(60)) == (isGone ? .extend : .stop) && machine.deadline == nil)
+  }
+
+  @Test("evidence about one process says nothing about its successor")
+  mutating func successor() {
+    machine.detached(at: at(0))
+    machine.coordinatorIsGone()
+    machine.attached(isOnProbation: false, at: at(50))
+    machine.coordinatorIsGone()
+    #expect(machine.deadline == nil)
+    machine.detached(at: at(51))
+    #expect(machine.wake(at: at(110)) == nil && machine.wake(at: at(111)) == .stop)
+  }
+
+  @Test("a re-attachment whose response is lost does not restart the grace period")
+  mutating func lostResponse() {
+    machine.detached(at: at(0))
+    machine.attached(isOnProbation: true, at: at(59))
+    #expect(machine.wake(at: at(60)) == nil)
+    machine.detached(at: at(59) + GraceLimits.probationAckTimeout)
+    #expect(machine.wake(at: at(62)) == .stop)
+  }
+
+  @Test("a re-attachment that lasts ends the outage")
+  mutating func recovery() {
+    machine.detached(at: at(0))
+    machine.attached(isOnProbation: true, at: at(59))
+    #expect(machine.wake(at: at(59) + GraceLimits.probation) == .recovered && machine.deadline == nil)
+    machine.detached(at: at(70))
+    #expect(machine.deadline == at(130))
+  }
+}
