@@ -72,6 +72,8 @@ package enum Limits {
   static let maxConcurrentPageSearches = 4
   /// The default of `--grace`. A coordinator that reconnects within this time finds its tasks still running.
   static let shardGrace = Duration.seconds(60)
+  /// How long a node needs after a stall to read the shards that were waiting in its sockets.
+  static let staleShardWindow = Duration.seconds(2)
   /// How long a finished shard is retained, unless its coordinator acknowledges all results earlier.
   static let shardResultRetention = Duration.seconds(3_600)
   /// When a node checks whether the coordinator of a detached shard has exited.

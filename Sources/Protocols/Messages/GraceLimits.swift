@@ -10,6 +10,8 @@ package enum GraceLimits {
   /// How long a task may outlive `--grace` on a silent node: 16 s to notice the outage, one `probation`, and 6 s to
   /// kill a worker.
   package static let stopMargin = Duration.seconds(27)
+  /// A node that is frozen for this much longer than `--grace` stops its tasks as soon as it runs again.
+  package static let stallMargin = Duration.seconds(20)
 
   /// The time that a non-restartable task gets after `--grace`, if its node knows that the coordinator's process is
   /// gone.

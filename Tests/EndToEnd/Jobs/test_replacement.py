@@ -5,10 +5,13 @@ import pathlib
 import re
 import signal
 import socket
+import subprocess
 import sys
+import time
 
 import pytest
-from harness import TIMEOUT_S, Site, finish, ignareo, post, results, start, until, write
+from harness import PROGRAM, TIMEOUT_S, Site, finish, ignareo, post, results, start, until, write
+from namespaces import debian_hosts
 
 WORKER = """
 import json, pathlib, sys, time
@@ -177,16 +180,61 @@ def start_transfer(cluster):
     return main, batch
 
 
-def test_a_started_job_outlives_its_coordinator(cluster):
+def wait_for_log(event):
+    until(lambda: event in pathlib.Path("log").read_text())
+
+
+@pytest.mark.parametrize("drains", [False, True])
+def test_a_started_job_outlives_its_coordinator(cluster, drains):
     main, batch = start_transfer(cluster)
+    node = main.members[1]
     main.coordinator.kill()
-    until(lambda: "shard_extended" in pathlib.Path("log").read_text())
+    wait_for_log("shard_extended")
+    if drains:
+        node.terminate()
+        wait_for_log("member_suspect")
     write("finish", [])
+    if drains:
+        wait_for_log("drain_awaits_coordinator")
     main.restart_coordinator()
     assert outcomes(main, batch)[0]["status"] == "ok"
+    assert not drains or node.wait(TIMEOUT_S) == 0
 
 
-@pytest.mark.parametrize("ending", ["return", "exit", "cancel"])
+def test_a_job_on_a_node_that_is_cut_off_has_stopped_when_it_is_unknown(processes):
+    first, second = debian_hosts(processes, 2)
+
+    def member(role, host, ip, *flags):
+        addresses = "--http", f"{ip}:55555", "--gossip", f"{ip}:7946"
+        processes.member(role, "--name", role, "--insecure", "--grace", "1", *flags, on=host.enter, defaults=addresses)
+
+    endless = "transfer=read task; while :; do touch working; sleep 0.1; done"
+    member("coordinator", first, "10.9.0.1", "--data", "data")
+    member("node", second, "10.9.0.2", "--join", "10.9.0.1", "--worker", endless)
+    command = [*first.enter, PROGRAM, "run", "-o", "-", write("tasks.ndjson", [json.dumps(TRANSFER)])]
+    with subprocess.Popen([*command, "--coordinator", "10.9.0.1:55555"], stdout=subprocess.PIPE, text=True) as job:
+        until(pathlib.Path("working").exists)
+        second.shell("ip link set eth0 down")
+        assert results(finish(job).stdout)[0]["status"] == "unknown"
+    assert time.time() - pathlib.Path("working").stat().st_mtime > 1
+
+
+def test_a_frozen_node_sends_no_write_of_a_task_that_is_unknown(cluster):
+    flags = "--grace", "1"
+    main, shop = cluster(node_flags=(*flags, "--capacity", "3"), coordinator_flags=flags), Shop()
+    steps = [{"get": f"{shop.url}/item"}, {"sleep_s": 10}, {"post": f"{shop.url}/orders"}]
+    batch = submit(main, [{"task": "flow", "args": {"steps": steps}}] * 2)
+    shop.wait_for(2)
+    main.members[1].send_signal(signal.SIGSTOP)
+    # This one waits in the node's socket.
+    late = submit(main, [shop.payment()])
+    assert [result["status"] for result in outcomes(main, batch) + outcomes(main, late)] == ["unknown"] * 3
+    main.members[1].send_signal(signal.SIGCONT)
+    assert outcomes(main, submit(main, [{"task": "sleep", "args": {"seconds": 0.5}}]))[0]["status"] == "ok"
+    assert shop.writes() == []
+
+
+@pytest.mark.parametrize("ending", ["return", "exit", "successor", "cancel"])
 def test_a_restarted_coordinator_waits_for_the_extension_on_a_silent_node(cluster, ending):
     main, batch = start_transfer(cluster)
     node = main.members[1]
@@ -201,6 +249,14 @@ def test_a_restarted_coordinator_waits_for_the_extension_on_a_silent_node(cluste
         node.send_signal(signal.SIGCONT)
     elif ending == "exit":
         node.kill()
+    elif ending == "successor":
+        # The coordinator must not see the port refuse connections in between.
+        main.coordinator.kill()
+        node.kill()
+        node.wait()
+        address = pathlib.Path("data/peers").read_text().splitlines()[1].split()[0]
+        main.member("node", "--name", "successor", "--join", main.gossip, gossip=address)
+        main.restart_coordinator()
     else:
         main.call(f"/batches/{batch}", method="DELETE")
     assert outcomes(main, batch)[0]["status"] == ("ok" if ending == "return" else "unknown")

@@ -75,6 +75,20 @@ struct EvictionTests {
     }
   }
 
+  @Test("a direct task that has started keeps its attempts in a drain")
+  func directRetries() async throws {
+    try await withNode { node async throws in
+      let site = try Website(node.loop) { site, exchange in
+        exchange.respond(status: site.requests.count < 3 ? 502 : 200)
+      }
+      defer { site.close() }
+      let task = try await node.add(#"{"task":"http","attempts":3,"args":{"url":"\#(site.url())"}}"#)
+      try await eventually(node.loop, "its first attempt") { !site.requests.isEmpty }
+      await node.service.drain(.init(timeout: .zero, eviction: .restartable))
+      #expect(try await node.ask("GET", task).json["status"]?.string == "ok" && node.pool.lostDirectTasks == 0)
+    }
+  }
+
   @Test("an explicit drain timeout stops all tasks, and a flow names its last write")
   func drainTimeout() async throws {
     try await withNode { node async throws in

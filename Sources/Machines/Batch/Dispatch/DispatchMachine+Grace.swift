@@ -55,33 +55,41 @@ extension DispatchMachine {
       outages.remove(id)
       return
     }
-    guard deadline <= now else { return }
+    guard deadline <= now else {
+      if transfer.outage.stage != .grace { scheduleCheck(of: id, by: deadline, at: now) }
+      return
+    }
     if transfer.outage.stage == .grace, !scheduler.nonRepeatableTasks(in: id).isEmpty {
       notifyScheduler(.shardStranded(id))
-      awaitStop(of: id, since: deadline)
+      awaitStop(of: id, since: deadline, at: now)
       abandonCancelledTasks(of: id, at: now, into: &effects)
     } else if transfer.outage.stage != .lastTry {
-      extendOutage(of: id, to: now + DispatchLimits.lastTryTimeout, as: .lastTry)
+      extendOutage(of: id, to: now + DispatchLimits.lastTryTimeout, as: .lastTry, at: now)
     } else {
       return abandon(id, "its node was unreachable for longer than --grace", at: now, into: &effects)
     }
     if transfers[id]?.isSent == true { reattach(id, into: &effects) }
   }
 
-  private mutating func awaitStop(of id: ShardID, since graceEnd: Instant) {
+  private mutating func awaitStop(of id: ShardID, since graceEnd: Instant, at now: Instant) {
     guard let time = transfers[id]?.timeToStop else { return }
-    extendOutage(of: id, to: graceEnd + (time - DispatchLimits.lastTryTimeout), as: .stopping(since: graceEnd))
+    extendOutage(of: id, to: graceEnd + (time - DispatchLimits.lastTryTimeout), as: .stopping(since: graceEnd), at: now)
   }
 
-  private mutating func extendOutage(of id: ShardID, to deadline: Instant, as stage: Outage.Stage) {
+  private mutating func extendOutage(of id: ShardID, to deadline: Instant, as stage: Outage.Stage, at now: Instant) {
     transfers[id]?.outage.extend(to: deadline, as: stage)
-    timers.add(deadline, .outageExpires(id))
+    scheduleCheck(of: id, by: deadline, at: now)
+  }
+
+  /// Waits in steps, because a timer cannot be cancelled and should not outlive its outage by an hour.
+  private mutating func scheduleCheck(of id: ShardID, by deadline: Instant, at now: Instant) {
+    timers.add(min(deadline, now + DispatchLimits.outageCheckInterval), .outageExpires(id))
   }
 
   /// Shortens the wait for an inherited shard's extension, which is an hour until its tasks' timeouts are known.
-  mutating func recordTimeout(_ timeout: Duration, of id: ShardID) {
+  mutating func recordTimeout(_ timeout: Duration, of id: ShardID, at now: Instant) {
     transfers[id]?.longestTimeout = timeout
-    if case .stopping(let graceEnd)? = transfers[id]?.outage.stage { awaitStop(of: id, since: graceEnd) }
+    if case .stopping(let graceEnd)? = transfers[id]?.outage.stage { awaitStop(of: id, since: graceEnd, at: now) }
   }
 
   /// Stops waiting for the extension of the tasks that a client has cancelled.

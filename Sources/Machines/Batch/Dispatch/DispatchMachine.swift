@@ -25,7 +25,7 @@ package struct DispatchMachine: Sendable {
   enum TimerKind: Sendable {
     /// The backoff before re-attaching to the shard has passed.
     case reattach(ShardID)
-    /// The current stage of the shard's `Outage` has expired.
+    /// The current stage of the shard's `Outage` may have expired.
     case outageExpires(ShardID)
     /// Resend the cancellation with this number.
     case cancel(Int)
@@ -120,7 +120,7 @@ package struct DispatchMachine: Sendable {
     case .nodeUnreachable(let name): markUnreachable(name, at: now, into: &effects)
     case .nodeGone(let name): removeNode(name, into: &effects)
     case .nodeExited(let name): handleExit(of: name, into: &effects)
-    case .timeoutRead(let shard, let timeout): recordTimeout(timeout, of: shard)
+    case .timeoutRead(let shard, let timeout): recordTimeout(timeout, of: shard, at: now)
     case .shardsListed(let node, let inquiry, let shards):
       handleShardList(shards, retainedBy: node, inquiry, into: &effects)
     case .listingFailed(let node, let inquiry, let reason):

@@ -5,7 +5,7 @@ import Messages
 ///
 /// A coordinator that is only cut off reports the non-repeatable tasks as `unknown` soon after the grace period, so
 /// they must have stopped by then. A coordinator whose process is gone reports nothing, and its successor waits longer.
-/// Silence cannot tell the two apart, so only evidence of the second earns the tasks an extension.
+/// Silence cannot distinguish the two, so only evidence of the second earns the tasks an extension.
 package struct GraceMachine: Sendable {
   package enum Verdict: Sendable {
     /// The re-attachment has passed its probation, so the outage is over.

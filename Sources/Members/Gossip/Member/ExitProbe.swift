@@ -28,14 +28,19 @@ package struct ExitProbe: Sendable {
     let member = membership.member(named: name)
     if member?.state == .left { return true }
     guard let address = member?.gossip ?? membership.peers?.address(of: name) else { return false }
-    return await withUnsafeContinuation { continuation in
+    switch await connect(to: address) {
+    case .failure(let error): return error.errno == ECONNREFUSED
+    // A new process may have taken over the address under another name.
+    case .success:
+      return member?.isAlive != true
+        && membership.members.contains { $0.gossip == address && $0.isAlive && $0.name != name }
+    }
+  }
+
+  private func connect(to address: SocketAddress) async -> Result<Void, LoopError> {
+    await withUnsafeContinuation { continuation in
       TCPConnection.connect(to: address, on: membership.loop, timeout: Self.connectTimeout) { result in
-        switch result {
-        case .success(let connection):
-          connection.close()
-          continuation.resume(returning: false)
-        case .failure(let error): continuation.resume(returning: error.errno == ECONNREFUSED)
-        }
+        continuation.resume(returning: result.map { $0.close() })
       }
     }
   }

@@ -29,6 +29,8 @@ final class ShardEndpoints {
   private var compilers = BatchCompilers()
   let claims: CoordinatorClaims
   let watch: CoordinatorWatch
+  /// Nil for a node that shares its process with its coordinator, since both are frozen together.
+  var stallGuard: StallGuard?
   /// The gates by coordinator name. Each coordinator's limits are counted separately.
   private var gates: [String: CoordinatorGate] = [:]
 
@@ -43,6 +45,7 @@ final class ShardEndpoints {
 
   /// Called once per second. Expires cached state, and reports the node's load on every shard's response stream.
   func tick() {
+    stallGuard?.tick(stopping: Array(registry.shards.values))
     gates = gates.filter { name, gate in
       gate.prune(hasShards: registry.shards.values.contains { $0.sender.name == name })
     }
@@ -71,12 +74,8 @@ final class ShardEndpoints {
     for shard in Array(registry.shards.values) { shard.discard(isReleased: false) }
   }
 
-  /// Whether a disconnected coordinator may still reconnect to fetch results.
-  ///
-  /// - Parameter forRepeatable: whether shards count whose tasks could all run again.
-  func isAwaitingCoordinator(forRepeatable: Bool) -> Bool {
-    registry.shards.values.contains { $0.isAwaitingCoordinator && (forRepeatable || !$0.isRepeatable) }
-  }
+  /// The shards whose results no coordinator is reading.
+  var detachedShards: some Sequence<ShardRun> { registry.shards.values.lazy.filter(\.isDetached) }
 
   func write(into metrics: inout MetricsWriter) {
     let shards = registry.shards.values
@@ -142,7 +141,7 @@ final class ShardEndpoints {
   }
 
   /// Throws a 409 problem if the shard must not start: its sender was replaced, it already exists, it was meant for
-  /// this node's process before a restart, or it was denied.
+  /// this node's process before a restart, or it was denied. Throws a 503 right after a stall.
   private func admit(_ parameters: ShardParameters) throws(Problem) {
     // Checked first, so that a replaced coordinator learns of its replacement and does not resend a denied shard's
     // tasks to another node.
@@ -151,6 +150,7 @@ final class ShardEndpoints {
     if let history = parameters.history, history != historyID {
       throw TaskQuery.conflict("The shard \(parameters.id.text) is for an earlier process of this node.")
     }
+    if stallGuard?.refusesShards == true { throw .stalled }
     if registry.isDenied(parameters.id) {
       throw TaskQuery.conflict(
         "The shard \(parameters.id.text) arrived too late: it was already reported to its coordinator as absent.")
@@ -339,4 +339,9 @@ final class ShardEndpoints {
     }
     exchange.respond(json: writer.bytes)
   }
+}
+
+extension Problem {
+  fileprivate static let stalled = Problem(
+    status: 503, code: "busy", title: "The node was frozen", detail: "The shard may be outdated.", retryAfter: 2)
 }

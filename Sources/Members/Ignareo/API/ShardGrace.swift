@@ -56,17 +56,11 @@ final class ShardGrace {
     }
   }
 
-  /// Call this when the shard's last task has ended. After an extension, a draining node gives a coordinator another
-  /// grace period to fetch the results.
-  func tasksDidEnd() {
-    guard !extensionTimers.isEmpty else { return }
-    cancel()
-    detached()
-  }
+  func cancelExtensions() { for timer in exchange(&extensionTimers, with: []) { timer.cancel() } }
 
   func cancel() {
     timer.take()?.cancel()
-    for timer in exchange(&extensionTimers, with: []) { timer.cancel() }
+    cancelExtensions()
   }
 
   private func schedule() {

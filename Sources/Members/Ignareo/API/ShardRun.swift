@@ -241,8 +241,7 @@ final class ShardRun: @unchecked Sendable {
   var hasEnded: Bool { if case .running = phase { false } else { true } }
   var endedCount: Int { indexes.count - records.count }
   var isAttached: Bool { outlet.isReading }
-  /// Whether the exchange broke and the grace period is still running, so that the coordinator may re-attach.
-  var isAwaitingCoordinator: Bool { isDetached && grace?.isWaiting == true }
+  var isInGracePeriod: Bool { grace?.isWaiting == true }
   /// The shard's grace period, if the exit of its coordinator would earn any task an extension.
   var graceInNeedOfEvidence: ShardGrace? { hasTasksAtStake && grace?.needsEvidence == true ? grace : nil }
   /// Whether the shard may have unfinished tasks that are not repeatable.
@@ -330,6 +329,9 @@ final class ShardRun: @unchecked Sendable {
     return current
   }
 
+  /// Stops all tasks, as the end of a grace period does.
+  func stopTasks() { perform(.stop) }
+
   private func perform(_ verdict: GraceMachine.Verdict) {
     guard verdict != .recovered else { return outlet.setAckTimeout(GraceLimits.ackTimeout) }
     guard !hasEnded else { return }
@@ -398,7 +400,7 @@ final class ShardRun: @unchecked Sendable {
     flush()
     phase = .ended
     startReporter.stop()
-    grace?.tasksDidEnd()
+    grace?.cancelExtensions()
     outlet.close()
     if outlet.isDetached { becomeIdle() }
   }

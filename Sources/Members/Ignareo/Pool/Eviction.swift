@@ -27,14 +27,18 @@ enum Eviction: Sendable {
 /// The tasks that keep a stopping node running.
 struct UnfinishedWork: Sendable {
   private(set) var tasks = 0
-  /// When the last of the tasks that `Eviction.restartable` spares times out. Time that a task spends waiting for a
-  /// rate limit postpones it.
+  /// When the last of the tasks that `Eviction.restartable` spares times out. A wait for a rate limit or a
+  /// `Retry-After` postpones it.
   private(set) var lastTimeout = Instant.zero
 
   /// Asks each event loop about its attempts. Must be called on the pool's loop.
   init(in pool: TaskPool) async {
     var attempts: [[Attempt]] = pool.runners.map { _ in [] }
     for record in pool.registry.unfinished {
+      if let task = record.checkedTask, record.isStartedDirectTask {
+        let attemptsLeft = max(0, task.attempts - record.attemptsBegun) + (record.category == .running ? 1 : 0)
+        lastTimeout = max(lastTimeout, pool.loop.now + (task.timeout + Limits.maxBackoff) * max(1, attemptsLeft))
+      }
       switch record.state {
       case .running(let attempt), .waitingToStart(let attempt): attempts[attempt.runnerIndex].append(attempt)
       case .queued, .backingOff, .heldBack: tasks += 1

@@ -63,6 +63,8 @@ package final class LoopRunner: @unchecked Sendable {
   private var isRetired = false
   /// The unfinished requests of library sessions.
   private var sessionRequestCount = 0
+  /// From this time on, no shard's task may start a request until the `StallGuard` has had its say.
+  var countsAsStalledAt = Instant.distantFuture
   /// The source of randomness for this loop's tasks, for example for backoff jitter.
   var generator = SplitMix64(seed: UInt64.random(in: .min ... .max))
 

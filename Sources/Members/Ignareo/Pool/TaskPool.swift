@@ -301,7 +301,7 @@ package final class TaskPool: @unchecked Sendable {
 
   /// Only directly registered tasks are retried here. A shard's task is retried by its coordinator.
   private func mayRetry(_ record: TaskRecord, _ failure: TaskFailure) -> Bool {
-    guard case .node = record.owner, !record.isEvicted, let task = record.checkedTask else { return false }
+    guard case .node = record.owner, record.eviction != .all, let task = record.checkedTask else { return false }
     return failure.isRetryable && record.attemptsBegun < task.attempts
       && (task.isRepeatable || !failure.mayHaveTakenEffect)
   }
@@ -340,13 +340,13 @@ package final class TaskPool: @unchecked Sendable {
     switch record.owner {
     case .node:
       // A task that is `stopping` was cancelled by a client or by its deadline.
-      if record.isEvicted, case .cancelled = outcome, !record.isStopping { lostDirectTasks += 1 }
+      if record.eviction != nil, case .cancelled = outcome, !record.isStopping { lostDirectTasks += 1 }
       registry.move(record, to: .ended(result))
       retainedBytes += result.bytes
     case .shard(let shard, let index):
       registry.remove(record)
       record.state = .ended(result)
-      var isHandedBack = record.isEvicted && record.firstStart == nil
+      var isHandedBack = record.eviction != nil && record.firstStart == nil
       if case .cancelled = outcome, record.remarks.isHandedBack { isHandedBack = true }
       shard.taskEnded(
         index, result, startedAt: record.firstStart, held: record.heldDuration, hasBegun: !isHandedBack,
@@ -397,7 +397,9 @@ extension TaskPool {
     loop.assertCurrent()
     let now = MonotonicClock.now
     for record in records {
-      record.isEvicted = true
+      // A directly registered task that has started keeps its remaining attempts.
+      if eviction != .all, record.isStartedDirectTask { continue }
+      record.eviction = eviction
       switch record.state {
       case .queued, .heldBack: end(record, .cancelled, span: nil, at: now)
       case .backingOff(let timer) where eviction != .unstarted:

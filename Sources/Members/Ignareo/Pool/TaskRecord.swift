@@ -57,9 +57,8 @@ package final class TaskRecord: @unchecked Sendable {
   var heldDuration = Duration.zero
   /// The details, such as warnings, that the last attempt reported in addition to its outcome.
   var remarks = AttemptRemarks()
-  /// Whether an `Eviction` has reached the task. It makes no further attempt here, and a shard's task that has not
-  /// begun returns to its coordinator.
-  var isEvicted = false
+  /// The latest eviction that has reached the task. A shard's task that has not begun then returns to its coordinator.
+  var eviction: Eviction?
   /// The failure that caused the latest retry. The task's status shows it during the backoff.
   var lastFailure: TaskFailure?
   /// Cancels the task when its `deadline_s` expires.
@@ -108,6 +107,9 @@ package final class TaskRecord: @unchecked Sendable {
     case .ended: nil
     }
   }
+
+  /// Whether the task was registered with this node, and an attempt of it has run.
+  var isStartedDirectTask: Bool { if case .node = owner { firstStart != nil } else { false } }
 
   var isStopping: Bool { if case .stopping = state { true } else { false } }
 

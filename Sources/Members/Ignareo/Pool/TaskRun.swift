@@ -300,7 +300,15 @@ extension TaskRun.Shared: TransferObserver {
       pass.isWithdrawn = true
       return false
     }
+    guard !withdrawAfterStall() else { return false }
     begin()
+    return true
+  }
+
+  /// Withdraws a request that has not been sent if the node has just been frozen. Returns whether it did.
+  func withdrawAfterStall() -> Bool {
+    guard let pass, runner.loop.now > runner.countsAsStalledAt else { return false }
+    pass.isWithdrawn = true
     return true
   }
 }

@@ -17,6 +17,8 @@ final class NodeDrain: @unchecked Sendable {
   private(set) var wait: DrainWait?
   /// Called with each wait that is logged.
   var onWait: (DrainWait) -> Void = { _ in }
+  /// Whether gossip lists a live, active coordinator.
+  var hasCoordinator: () -> Bool = { true }
   private let pool: TaskPool
   private var throttle = DrainWait.Throttle()
 
@@ -36,6 +38,44 @@ final class NodeDrain: @unchecked Sendable {
     await pool.evict(policy.eviction)
     throttle = DrainWait.Throttle()
     try await awaitIdle(until: .distantFuture, evictionAt: deadline, policy)
+  }
+
+  /// Returns once the results have been delivered. Call this after `awaitTasks`.
+  ///
+  /// A coordinator whose connection broke counts as a reader during its grace period. The results of non-repeatable
+  /// tasks exist nowhere else, so unless the policy bounds all waits, they also wait for a coordinator to start, for as
+  /// long as the node retains them.
+  ///
+  /// - Parameter deadline: when the policy's timeout expires or has expired.
+  /// - Throws: `CancellationError`.
+  func awaitReaders(
+    _ policy: Policy, until deadline: Instant, of shards: ShardEndpoints, hasUnsentResponses: () -> Bool
+  ) async throws {
+    let isBounded = policy.eviction == .all
+    let flushDeadline = max(deadline, MonotonicClock.now + (isBounded ? Limits.drainFlushTimeout : policy.timeout))
+    var attachDeadline: Instant?
+    var nextSurvey = Instant.zero
+    while true {
+      let now = MonotonicClock.now
+      let awaited = shards.detachedShards.filter { now < deadline || !isBounded && !$0.isRepeatable }
+      let hasOnlyCopy = !isBounded && awaited.contains { !$0.isRepeatable }
+      if hasOnlyCopy, now >= nextSurvey {
+        nextSurvey = now + Limits.drainSurveyInterval
+        if !hasCoordinator(), exchange(&attachDeadline, with: now + policy.timeout) == nil { logMissingCoordinator() }
+      }
+      let awaitsCoordinator = awaited.contains(where: \.isInGracePeriod) || hasOnlyCopy && now < attachDeadline ?? now
+      guard awaitsCoordinator || now < flushDeadline && hasUnsentResponses() else { return }
+      try await pool.loop.sleep(for: Limits.drainPoll)
+    }
+  }
+
+  private func logMissingCoordinator() {
+    pool.log.warning(
+      "drain_awaits_coordinator",
+      [
+        "effect": "the node keeps the results of non-repeatable tasks for up to an hour",
+        "way_out": "start the coordinator. A second signal ends the wait, and leaves those tasks unknown",
+      ])
   }
 
   private func awaitIdle(until end: Instant, evictionAt deadline: Instant, _ policy: Policy) async throws {

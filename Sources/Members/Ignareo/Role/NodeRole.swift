@@ -104,6 +104,10 @@ package enum NodeRole {
     let status = { service.status(name: membership.name, version: Release.version, resources: resources.latest) }
     service.onSlownessChange = { isSlow in membership.updateMeta { $0.isSlow = isSlow } }
     service.api.shards.watch.hasExited = { await ExitProbe(membership).hasExited($0) }
+    service.api.shards.stallGuard = StallGuard(grace: lifecycle.options.grace, pool: service.pool)
+    service.taskDrain.hasCoordinator = {
+      membership.members.contains { $0.meta.role == .coordinator && $0.isAlive && !$0.meta.isStandby }
+    }
     let loadPoller = LoadPoller(
       membership: membership, client: service.client, requestBuilder: lifecycle.credentials.requestBuilder,
       mode: .onDemand)

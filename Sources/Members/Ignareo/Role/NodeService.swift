@@ -195,24 +195,14 @@ package final class NodeService: @unchecked Sendable {
   // MARK: Shutdown
 
   /// Stops accepting tasks. Returns once all accepted tasks have ended and all results have been delivered to their
-  /// readers: shard streams, WebSockets and `?wait=` requests. A coordinator whose connection broke still counts as a
-  /// reader during the grace period. Cancelling the calling task ends the wait.
+  /// readers: shard streams, WebSockets and `?wait=` requests. Cancelling the calling task ends the wait.
   func drain(_ policy: NodeDrain.Policy = NodeDrain.Policy(drainTimeout: nil)) async {
     _ = await loop.spawn { [self] in
       let deadline = MonotonicClock.now + policy.timeout
       pool.drain {}
       api.drain()
       try await taskDrain.awaitTasks(policy)
-      // All results have been written at this point, but some may still be buffered for a slow reader.
-      let isBounded = policy.eviction == .all
-      let flushDeadline = max(deadline, MonotonicClock.now + (isBounded ? Limits.drainFlushTimeout : policy.timeout))
-      while true {
-        let now = MonotonicClock.now
-        let awaitsCoordinator =
-          (now < deadline || !isBounded) && api.shards.isAwaitingCoordinator(forRepeatable: now < deadline)
-        guard awaitsCoordinator || now < flushDeadline && server?.hasUnsentResponses == true else { return }
-        try await loop.sleep(for: Limits.drainPoll)
-      }
+      try await taskDrain.awaitReaders(policy, until: deadline, of: api.shards) { server?.hasUnsentResponses == true }
     }.join()
   }
 

@@ -10,6 +10,7 @@ internal import Net
 final class FlowWrite: TransferObserver {
   private let attempt: TaskRun.Shared
   private let name: String
+  private var hasBegun = false
 
   /// - Parameter step: the JSON pointer of the request within the flow's arguments.
   init(_ request: borrowing FetchRequest, step: String, _ attempt: TaskRun.Shared) {
@@ -25,7 +26,10 @@ final class FlowWrite: TransferObserver {
   }
 
   func transferMayStart() -> Bool {
-    guard !attempt.remarks.isHandedBack, attempt.transferMayStart() else { return false }
+    // A redirect continues the write.
+    guard !hasBegun else { return true }
+    guard !attempt.remarks.isHandedBack, !attempt.withdrawAfterStall(), attempt.transferMayStart() else { return false }
+    hasBegun = true
     attempt.remarks.lastWrite = name
     attempt.beforeFirstWrite.take()?()
     return true

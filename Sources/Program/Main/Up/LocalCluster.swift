@@ -202,9 +202,13 @@ final class LocalCluster: @unchecked Sendable {
     while true {
       try await loop.sleep(for: Self.drainPollInterval)
       var waits: [DrainWait] = []
-      for case .ready(let node) in nodes.map(\.state) {
+      for process in nodes {
+        guard case .ready(let node) = process.state else { continue }
         let status = try? await ClusterClient(http, base: "http://\(node.http)").withoutWaiting.fetchJSON("/status")
         if let wait = DrainWait(status?[DrainWait.name]) { waits.append(wait) }
+        // An idle node would keep its results for a coordinator that has died, and that this command does not restart.
+        let isIdle = status?["draining"]?.bool == true && status?["running"]?.int == 0 && status?["queued"]?.int == 0
+        if isIdle, coordinator?.hasEnded == true { process.send(SIGTERM) }
       }
       guard let until = waits.map(\.until).max(),
         case let wait = DrainWait(tasks: waits.reduce(0) { $0 + $1.tasks }, until: until),
