@@ -94,7 +94,7 @@ def test_a_rolling_replacement_with_default_flags_fails_no_task(cluster):
         assert done.returncode == 0, done.stderr
         said += done.stderr
         main.member(*flags[name], http=old[name]["http"], gossip=old[name]["gossip"])
-    assert re.search(r"is waiting for \d+ tasks?, for .* at most", said)
+    assert re.search(r"is waiting for \d+ tasks? in flight, for .* at most", said)
     assert re.search(r"drain_waiting .*tasks=\d+ at_most_until=", pathlib.Path("log").read_text())
     assert [(result["status"], result["attempts"]) for result in outcomes(main, batch)] == [("ok", 1)] * 10
     assert shop.writes() == [*(f"/orders/{number}" for number in range(8)), "/pay"]
@@ -129,7 +129,7 @@ def test_run_waits_for_writes_and_a_rerun_starts_the_waiting_flows_again(second_
     job = start(*command)
     shop.wait_for_paths(5)
     job.send_signal(signal.SIGINT)
-    assert re.search("waiting for 1 task, .* at most.*second Ctrl-C .* unknown", read_until(job, "waiting for"))
+    assert re.search("waiting for 1 task .* at most.*second Ctrl-C .* unknown", read_until(job, "waiting for"))
     if second_signal:
         job.send_signal(signal.SIGINT)
         job.wait(TIMEOUT_S)
@@ -162,7 +162,7 @@ def test_up_stores_the_last_results_and_keeps_the_queued_tasks():
         batch = json.loads(ignareo("submit", "tasks.ndjson", "--detach", "--json", "--coordinator", url).stdout)["id"]
         shop.wait_for(1)
         up.send_signal(signal.SIGINT)
-        assert re.search("waiting for 1 task, .* at most.*second Ctrl-C .* unknown", read_until(up, "waiting for"))
+        assert re.search("waiting for 1 task .* at most.*second Ctrl-C .* unknown", read_until(up, "waiting for"))
         shop.open_gate()
         assert (finish(up).returncode, shop.writes()) == (0, ["/pay"])
         up = start(*command)

@@ -94,7 +94,7 @@ struct ShardTests {
       try await eventually(node.loop, "two of the tasks have begun") { shard[4] != nil && Self.begun(node) == 2 }
       shard.transfer.cancel()
       try await eventually(node.loop, "nothing is left") { node.pool.registry.running + node.pool.registry.queued == 0 }
-      #expect(!node.service.api.shards.detachedShards.contains(where: \.isInGracePeriod))
+      #expect(!node.service.api.shards.detachedShards.contains { $0.isInGracePeriod })
       let again = Shard(again: shard.id, node, after: 0)
       try await eventually(node.loop, "the end") { again.isComplete }
       #expect(again[4]?["status"]?.string == "ok")
