@@ -447,7 +447,7 @@ final class ShardRun: @unchecked Sendable {
 }
 
 extension AttemptResult.Outcome {
-  fileprivate init(_ outcome: TaskOutcome, startedAt: Instant?, hasBegun: Bool, lastWrite: String?) {
+  fileprivate init(_ outcome: TaskOutcome, startedAt: Instant?, hasBegun: Bool, lastWrite: FlowWrite.Name?) {
     switch outcome {
     case .ok(let value): self = .ok(value.bytes)
     case .error(let failure):
@@ -463,7 +463,7 @@ extension AttemptResult.Outcome {
       error.hadResponse = failure.hadResponse
       error.hasFailedToLoad = failure.hasFailedToLoad
       self = .error(error)
-    case .cancelled: self = .cancelled(mayHaveActed: startedAt != nil, lastWrite: lastWrite)
+    case .cancelled: self = .cancelled(mayHaveActed: startedAt != nil, lastWrite: lastWrite?.text)
     }
   }
 }

@@ -191,8 +191,8 @@ struct AttemptRemarks: Sendable {
   /// The details that a worker process reported, if such a process ran the task.
   var worker: WorkerReport?
   var warnings: TaskWarnings?
-  /// The step, method and URL of the latest write that a flow has begun.
-  var lastWrite: String?
+  /// The latest write that a flow has begun.
+  var lastWrite: FlowWrite.Name?
   /// Whether the node has stopped a flow before its first write, so that it starts again elsewhere.
   var isHandedBack = false
 
