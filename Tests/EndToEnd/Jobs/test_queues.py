@@ -45,7 +45,10 @@ class Queue:
     def read(self, count):
         found = []
         while len(found) < count:
-            found += self.page(wait=60) or pytest.fail(f"only {len(found)} results")
+            cursor = self.cursor
+            found += self.page(wait=60)
+            # A full queue responds with an empty page as soon as the cursor passes a segment.
+            assert self.cursor != cursor, f"only {len(found)} results"
         return found
 
     def acknowledge(self):

@@ -106,12 +106,12 @@ class Fleet:
         self.batches[batch] = name, count
         return batch
 
-    def load(self):
+    def load(self, **fields):
         """Fills the nodes of the coordinator's release with POSTs that the shop holds, and queues more."""
         self.shop.close_gate()
         # A limit brings in the leases between the coordinator and the nodes.
-        self.submit(10, key="shop", limit={"concurrency": 2})
-        batch = self.submit()
+        self.submit(10, key="shop", limit={"concurrency": 2}, **fields)
+        batch = self.submit(**fields)
         slots = CAPACITY * sum(node.program == self.active.program for node in self.nodes)
         wait_until(lambda: len(self.shop.held) >= slots, "the nodes are full")
         assert self.active.batch(batch)["queued"] > 0
@@ -252,7 +252,8 @@ def test_with_the_coordinator_first_no_post_is_sent_twice(fleet):
     shop, active = fleet.shop, fleet.active
     repeatable = active.submit([{"task": "http", "args": {"url": f"{shop.url}/get/{index}"}} for index in range(3)])
     shop.wait_for(3)
-    last = fleet.load()
+    # The new coordinator also waits for the tasks' extension, which is as long as their timeout.
+    last = fleet.load(timeout_s=40)
     fleet.stop_coordinators()
     active.flags += ["--grace", "3"]
     fleet.start_new_coordinators()
