@@ -30,7 +30,7 @@ struct VirtualShard {
   var results: [AttemptResult] = []
   let isRepeatable: Bool
   var grace = GraceMachine(grace: .seconds(60))
-  /// What the shard's timer ends.
+  /// The period that the shard's timer measures.
   var period = Period.grace
   /// Decides when to report the tasks that have not started.
   var startReporter = StartReportMachine()
