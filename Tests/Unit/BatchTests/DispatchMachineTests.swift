@@ -264,7 +264,7 @@ import Testing
       if comes {
         #expect(driver.node("b") == ["attach after 0", "cancel all", "ask b"])
       } else {
-        #expect(driver.pass(.seconds(60)) == ["break off", "ended 1", "done"])
+        #expect(driver.pass(DispatchLimits.rejoinTime) == ["break off", "ended 1", "done"])
         #expect(driver.ends[1] == .unknown)
       }
     }

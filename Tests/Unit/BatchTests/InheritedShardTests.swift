@@ -77,14 +77,16 @@ import Testing
     #expect(driver.machine.nodesToProbe.isEmpty)
   }
 
-  @Test("cancelling ends the wait of that task or batch, and the node cancels when it returns")
-  func cancelled() throws {
-    var (driver, _) = try restarted()
-    _ = driver.pass(.seconds(61))
+  @Test(
+    "cancelling ends the wait of that task or batch, and the node cancels when it returns", arguments: [5, 61],
+    [false, true])
+  func cancelled(after seconds: Int, isSeen: Bool) throws {
+    var (driver, _) = try restarted(isSeen: isSeen)
+    _ = driver.pass(.seconds(seconds))
     driver.take(.cancelTasks(Logs.id, TaskCancellation([3], .always)))
     #expect(driver.ends == [3: .unknown] && driver.machine.silentNode(of: Logs.id, task: 1)?.tasks == 1)
     #expect(driver.take(.cancel(Logs.id)).last == "done" && driver.ends[1] == .unknown)
-    #expect(driver.node("b") == ["forget 1"])
+    #expect(driver.node("b").first == "forget 1")
   }
 
   @Test(

@@ -12,6 +12,8 @@ package enum DispatchLimits {
   /// The extra time for one last try before a shard is abandoned. A try that is hanging at that point may have started
   /// during the outage, so its failure would prove nothing.
   static let lastTryTimeout: Duration = .seconds(3)
+  /// The time in which a restarted coordinator reaches a healthy node.
+  static let rejoinTime: Duration = .seconds(5)
   /// How often a shard that waits for an extension checks whether the wait is over.
   static let outageCheckInterval: Duration = .seconds(30)
   /// After this many consecutive refused connections, the node's process is considered gone, along with its shards.

@@ -45,7 +45,9 @@ extension DispatchMachine {
     let wait = isWorthWaiting(for: id) ? grace : min(grace, DispatchLimits.defaultGrace)
     if let deadline = transfers[id]?.outage.begin(at: now, grace: wait) { timers.add(deadline, .outageExpires(id)) }
     outages.insert(id)
-    if transfer.isInherited, !transfer.shard.unrepeatable.isEmpty { effects.append(.readTimeout(transfer.shard)) }
+    guard transfer.isInherited, !transfer.shard.unrepeatable.isEmpty else { return }
+    effects.append(.readTimeout(transfer.shard))
+    timers.add(now + DispatchLimits.rejoinTime, .outageExpires(id))
   }
 
   /// Moves a shard's outage to its next stage, and abandons the shard after the last. Each stage begins with a new try
@@ -57,7 +59,7 @@ extension DispatchMachine {
     }
     guard deadline <= now else {
       if transfer.outage.stage != .grace { scheduleCheck(of: id, by: deadline, at: now) }
-      return
+      return abandonCancelledTasks(of: id, at: now, into: &effects)
     }
     if transfer.outage.stage == .grace, !scheduler.nonRepeatableTasks(in: id).isEmpty {
       notifyScheduler(.shardStranded(id))
@@ -92,12 +94,16 @@ extension DispatchMachine {
     if case .stopping(let graceEnd)? = transfers[id]?.outage.stage { awaitStop(of: id, since: graceEnd, at: now) }
   }
 
-  /// Stops waiting for the extension of the tasks that a client has cancelled.
+  /// Stops waiting for the tasks of an inherited shard that a client has cancelled. A node that is about to rejoin gets
+  /// the time to do so, because it can stop them and knows their outcomes.
   mutating func abandonCancelledTasks(of id: ShardID, at now: Instant, into effects: inout [Effect]) {
-    guard let transfer = transfers[id], transfer.isInherited, case .stopping = transfer.outage.stage else { return }
+    guard let transfer = transfers[id], transfer.isInherited, transfer.outage.deadline != nil,
+      transfer.outage.beganAt + DispatchLimits.rejoinTime <= now
+    else { return }
     let tasks = scheduler.nonRepeatableTasks(in: id)
     let cancelled = tasks.filter(\.isCancelled).map(\.index)
-    if !cancelled.isEmpty { notifyScheduler(.tasksAbandoned(id, cancelled)) }
+    guard !cancelled.isEmpty else { return }
+    notifyScheduler(.tasksAbandoned(id, cancelled))
     if cancelled.count == tasks.count { abandon(id, "its tasks were cancelled", at: now, into: &effects) }
   }
 

@@ -14,6 +14,7 @@ struct Outage: Sendable {
   /// When to stop waiting; nil while the node responds.
   private(set) var deadline: Instant?
   private(set) var stage = Stage.grace
+  private(set) var beganAt = Instant.zero
   private var tries = 0
   /// The number of consecutive refused connections.
   private var refusals = 0
@@ -24,6 +25,7 @@ struct Outage: Sendable {
   @discardableResult
   mutating func begin(at now: Instant, grace: Duration) -> Instant? {
     guard deadline == nil else { return nil }
+    beganAt = now
     deadline = now + grace
     return deadline
   }

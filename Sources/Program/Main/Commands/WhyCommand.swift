@@ -150,8 +150,8 @@ enum WhyCommand {
     ]
     guard wait["extension"]?.bool == true else { return lines }
     return lines + [
-      "That includes the extension which a node gives such tasks when its coordinator restarts. After --grace, "
-        + "cancelling ends the wait, but does not stop a task until the node returns."
+      "That includes the extension which a node gives such tasks when its coordinator restarts. "
+        + "Cancelling ends the wait, but does not stop a task until the node returns."
     ]
   }
 
