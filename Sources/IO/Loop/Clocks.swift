@@ -10,6 +10,20 @@ package enum MonotonicClock {
   }
 }
 
+/// The time since the machine booted (`CLOCK_BOOTTIME`). Unlike `MonotonicClock`, it runs while the machine is
+/// suspended.
+package enum BootClock {
+  package static var now: Instant {
+    var time = timespec()
+    clock_gettime(CLOCK_BOOTTIME, &time)
+    return Instant(nanoseconds: Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec))
+  }
+
+  /// Identifies this boot of this machine, also across its containers. Nil if the kernel does not show it.
+  package static let id: String? = File.text(at: "/proc/sys/kernel/random/boot_id")
+    .split(whereSeparator: \.isWhitespace).first.map(String.init)
+}
+
 /// The wall clock (`CLOCK_REALTIME`), used for human-readable timestamps. It may jump, so no timer uses it.
 package enum WallClock {
   package static var now: Timestamp {

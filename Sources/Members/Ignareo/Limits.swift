@@ -72,6 +72,10 @@ package enum Limits {
   static let maxConcurrentPageSearches = 4
   /// The default of `--grace`. A coordinator that reconnects within this time finds its tasks still running.
   static let shardGrace = Duration.seconds(60)
+  /// A shorter interval between two of a node's ticks is ordinary lag.
+  static let minStall = Duration.seconds(3)
+  /// How often a task that is held after a stall checks whether it may continue.
+  static let stallCheckInterval = Duration.milliseconds(250)
   /// How long a node needs after a stall to read the shards that were waiting in its sockets.
   static let staleShardWindow = Duration.seconds(2)
   /// How long a finished shard is retained, unless its coordinator acknowledges all results earlier.

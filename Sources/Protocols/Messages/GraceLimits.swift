@@ -7,11 +7,10 @@ package enum GraceLimits {
   /// that a response which never arrives breaks the connection first.
   package static let probation = Duration.seconds(5)
   package static let probationAckTimeout = Duration.seconds(3)
-  /// How long a task may outlive `--grace` on a silent node: 16 s to notice the outage, one `probation`, and 6 s to
-  /// kill a worker.
-  package static let stopMargin = Duration.seconds(27)
-  /// A node that is frozen for this much longer than `--grace` stops its tasks as soon as it runs again.
-  package static let stallMargin = Duration.seconds(20)
+  /// The latest that a node's grace period begins after the connection to its coordinator was cut.
+  package static let noticeTime = ackTimeout + .seconds(1)
+  /// How long a task may outlive `--grace` on a silent node. The last part is the time to kill a worker.
+  package static let stopMargin = noticeTime + probation + .seconds(6)
 
   /// The time that a non-restartable task gets after `--grace`, if its node knows that the coordinator's process is
   /// gone.

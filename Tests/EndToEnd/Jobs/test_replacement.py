@@ -23,6 +23,22 @@ for line in sys.stdin:
     print(json.dumps({"id": json.loads(line)["id"], "value": "transferred"}), flush=True)
 """
 TRANSFER = {"task": "transfer"}
+ENDLESS = "transfer=trap '' TERM; read task; while :; do touch working; sleep 0.1; done"
+# After a suspend, only the boot clock shows that time has passed.
+SUSPEND = """
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t clock, struct timespec *now) {
+  static int (*original)(clockid_t, struct timespec *);
+  if (!original) original = dlsym(RTLD_NEXT, "clock_gettime");
+  int result = original(clock, now);
+  if (clock == CLOCK_BOOTTIME && access("resumed", F_OK) == 0) now->tv_sec += 600;
+  return result;
+}
+"""
 
 
 def worker():
@@ -173,6 +189,34 @@ def test_up_stores_the_last_results_and_keeps_the_queued_tasks():
         up.kill()
 
 
+@pytest.mark.parametrize("flags", [(), ("--drain-timeout", "7.0")])
+def test_up_passes_on_a_drain_timeout_only_if_it_is_given(flags):
+    up = start("up", "--nodes", "1", "--http-port", "0", *flags)
+    try:
+        up.stdout.readline()
+        children = [file.read_text() for file in pathlib.Path(f"/proc/{up.pid}/task").glob("*/children")]
+        commands = [pathlib.Path(f"/proc/{pid}/cmdline").read_text().split("\0") for pid in " ".join(children).split()]
+        [node] = [words for words in commands if "node" in words]
+        assert tuple(word for word in node if word in ("--drain-timeout", "7.0")) == flags
+    finally:
+        up.terminate()
+        finish(up)
+
+
+@pytest.mark.parametrize(
+    ("file", "pattern", "unit_s"),
+    [
+        ("packaging/ignareo-node.service", r"TimeoutStopSec=(\d+)\n", 1),
+        ("kubernetes/nodes.yaml", r"terminationGracePeriodSeconds: (\d+)\n", 1),
+        ("compose.yaml", r"(?s)\n  node:.*?stop_grace_period: (\d+)m\n", 60),
+        ("compose-failover.yaml", r"(?s)\n  node:.*?stop_grace_period: (\d+)m\n", 60),
+    ],
+)
+def test_a_shipped_stop_timeout_outlasts_a_task_of_an_hour(file, pattern, unit_s):
+    text = (pathlib.Path(__file__).parents[3] / "Cluster" / file).read_text()
+    assert int(re.search(pattern, text)[1]) * unit_s >= 65 * 60
+
+
 def start_transfer(cluster):
     main = cluster(node_flags=("--grace", "1", *worker()), coordinator_flags=("--grace", "1"))
     batch = submit(main, [TRANSFER])
@@ -208,9 +252,8 @@ def test_a_job_on_a_node_that_is_cut_off_has_stopped_when_it_is_unknown(processe
         addresses = "--http", f"{ip}:55555", "--gossip", f"{ip}:7946"
         processes.member(role, "--name", role, "--insecure", "--grace", "1", *flags, on=host.enter, defaults=addresses)
 
-    endless = "transfer=read task; while :; do touch working; sleep 0.1; done"
     member("coordinator", first, "10.9.0.1", "--data", "data")
-    member("node", second, "10.9.0.2", "--join", "10.9.0.1", "--worker", endless)
+    member("node", second, "10.9.0.2", "--join", "10.9.0.1", "--worker", ENDLESS)
     command = [*first.enter, PROGRAM, "run", "-o", "-", write("tasks.ndjson", [json.dumps(TRANSFER)])]
     with subprocess.Popen([*command, "--coordinator", "10.9.0.1:55555"], stdout=subprocess.PIPE, text=True) as job:
         until(pathlib.Path("working").exists)
@@ -232,6 +275,39 @@ def test_a_frozen_node_sends_no_write_of_a_task_that_is_unknown(cluster):
     main.members[1].send_signal(signal.SIGCONT)
     assert outcomes(main, submit(main, [{"task": "sleep", "args": {"seconds": 0.5}}]))[0]["status"] == "ok"
     assert shop.writes() == []
+
+
+def test_the_worker_of_a_frozen_node_has_stopped_when_its_task_is_unknown(cluster):
+    main = cluster(node_flags=("--grace", "1", "--worker", ENDLESS), coordinator_flags=("--grace", "1"))
+    batch = submit(main, [TRANSFER])
+    until(pathlib.Path("working").exists)
+    main.members[1].send_signal(signal.SIGSTOP)
+    assert outcomes(main, batch)[0]["status"] == "unknown"
+    assert time.time() - pathlib.Path("working").stat().st_mtime > 1
+
+
+@pytest.mark.parametrize("has_own_machine", [False, True])
+def test_a_suspended_node_continues_only_if_its_coordinator_slept_too(cluster, processes, has_own_machine):
+    main, shop = cluster(nodes=0), Shop()
+    subprocess.run(["clang", "-shared", "-fPIC", "-o", "clock.so", "-xc", "-"], input=SUSPEND, text=True, check=True)
+    machine = processes.machine()
+    if has_own_machine:
+        machine.shell("echo other > boot; mount --bind boot /proc/sys/kernel/random/boot_id")
+    prefix = [*machine.enter, "env", f"LD_PRELOAD={pathlib.Path('clock.so').resolve()}"]
+    processes.member("node", "--join", main.gossip, *worker(), "--worker-processes", "transfer=1", on=prefix)
+    steps = [{"get": f"{shop.url}/pay"}, {"post": f"{shop.url}/orders"}]
+    batch = submit(main, [{"task": "flow", "repeatable": False, "args": {"steps": steps}}, TRANSFER])
+    shop.wait_for(1)
+    until(pathlib.Path("debits").exists)
+    write("resumed", [])
+    shop.open_gate()
+    if has_own_machine:
+        wait_for_log("node_stalled")
+    else:
+        write("finish", [])
+    statuses = [result["status"] for result in outcomes(main, batch)]
+    assert (statuses.count("ok"), shop.paths().count("/orders")) == ((0, 0) if has_own_machine else (2, 1))
+    assert pathlib.Path("debits").read_text() == "debit\n"
 
 
 @pytest.mark.parametrize("ending", ["return", "exit", "successor", "cancel"])

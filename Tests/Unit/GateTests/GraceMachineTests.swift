@@ -36,6 +36,33 @@ import Testing
     #expect(machine.wake(at: at(62)) == .stop)
   }
 
+  @Test("a stall counts as an outage if the connection then breaks", arguments: [false, true])
+  mutating func brokenAfterStall(isSuspended: Bool) {
+    let stall = isSuspended ? Stall(suspended: .seconds(50)) : Stall(frozen: .seconds(50))
+    machine.resumed(after: stall, isAttached: true, at: at(100))
+    machine.detached(at: at(103))
+    #expect(machine.deadline == at(110) + GraceLimits.noticeTime)
+  }
+
+  @Test(
+    "a stall costs nothing if the connection holds, and never lengthens the grace period", arguments: [false, true])
+  mutating func shortStall(holds: Bool) {
+    machine.resumed(after: Stall(frozen: .seconds(4)), isAttached: true, at: at(100))
+    if holds { #expect(machine.wake(at: at(105)) == .recovered) }
+    machine.detached(at: at(105))
+    #expect(machine.deadline == at(165))
+  }
+
+  @Test("the time in which the machine was suspended counts toward the grace period and the extension")
+  mutating func suspendedInOutage() {
+    machine.detached(at: at(0))
+    machine.coordinatorIsGone()
+    machine.resumed(after: Stall(frozen: .seconds(5), suspended: .seconds(20)), isAttached: false, at: at(10))
+    #expect(machine.wake(at: at(39)) == nil && machine.wake(at: at(45)) == .extend && machine.lastGraceEnd == at(40))
+    machine.resumed(after: Stall(suspended: .seconds(30)), isAttached: false, at: at(50))
+    #expect(machine.deadline == nil && machine.lastGraceEnd == at(10))
+  }
+
   @Test("a re-attachment that lasts ends the outage")
   mutating func recovery() {
     machine.detached(at: at(0))

@@ -7,18 +7,20 @@ package enum StrayProcesses {
   /// process is excluded. Waits up to `gracePeriod` for them to exit, then sends SIGKILL to every marked process that
   /// is still running.
   package static func terminate(with mark: ProcessMark, gracePeriod: Duration) {
-    func strays() -> [pid_t] {
-      allPIDs.filter { id in
-        id != getpid() && mark.matches(environment: environment(of: id), limits: limits(of: id))
-      }
-    }
-    for stray in strays() { kill(stray, SIGTERM) }
+    for stray in strays(with: mark) { Glibc.kill(stray, SIGTERM) }
     let maxPolls = max(1, Int(gracePeriod / .milliseconds(50)))
     for _ in 0..<maxPolls {
-      guard !strays().isEmpty else { return }
+      guard !strays(with: mark).isEmpty else { return }
       usleep(50_000)
     }
-    for stray in strays() { kill(stray, SIGKILL) }
+    kill(with: mark)
+  }
+
+  /// Sends SIGKILL to every other process that has inherited `mark`.
+  package static func kill(with mark: ProcessMark) { for stray in strays(with: mark) { Glibc.kill(stray, SIGKILL) } }
+
+  private static func strays(with mark: ProcessMark) -> [pid_t] {
+    allPIDs.filter { $0 != getpid() && mark.matches(environment: environment(of: $0), limits: limits(of: $0)) }
   }
 
   /// The children of this process that have exited and have not been reaped.

@@ -1,29 +1,37 @@
 import Glibc
 
-/// A watchdog that terminates this process's marked descendants if this process is killed and cannot clean them up
-/// itself. The watchdog is a child shell that waits for this process to die. It then signals every process that carries
-/// a given `ProcessMark`, which children inherit from their parents.
+/// A watchdog that terminates this process's marked descendants if this process is killed or frozen, and cannot do so
+/// itself. The watchdog is a child shell. It signals every process that carries a given `ProcessMark`, which children
+/// inherit from their parents.
 ///
 /// Guarded by: the loop's thread.
 package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
   /// The watchdog's script. Its stdin is a pipe from this process, so EOF means that this process has died. The script
-  /// then sends SIGTERM to every marked process, and SIGKILL two seconds later.
+  /// then sends SIGTERM to every marked process, and SIGKILL two seconds later. A line with a number says in how many
+  /// seconds the next line is due. If that is late, `timeout` exits with 137.
   ///
   /// A process is marked if its environment has the entry `$1`, or if its `RLIMIT_LOCKS` ("Max file locks") starts with
   /// the digits `$2`. `ProcessMark` stores the mark in that limit because Linux does not enforce it, and because a
   /// process keeps it even after replacing its environment.
   private static let script = """
     trap '' INT TERM HUP
-    while read -r line; do :; done
-    for signal in TERM KILL; do
+    signal() {
       for directory in /proc/[0-9]*; do
         if grep -q "^Max file locks  *$2[0-9]* " "$directory/limits" ||
           tr '\\0' '\\n' < "$directory/environ" | grep -qxF -e "$1"; then
-          kill -"$signal" "${directory#/proc/}"
+          kill -"$3" "${directory#/proc/}"
         fi
       done 2> /dev/null
-      sleep 2
+    }
+    while read -r seconds; do
+      while [ -n "$seconds" ]; do
+        seconds=$(timeout -s KILL "$seconds" sh -c 'read -r line; echo "$line"')
+        [ $? != 137 ] || signal "$@" KILL
+      done
     done
+    signal "$@" TERM
+    sleep 2
+    signal "$@" KILL
     """
 
   private let shell: ChildProcess
@@ -41,6 +49,11 @@ package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
     command.errors = .null
     shell = try ChildProcess(command, on: loop)
     shell.delegate = self
+  }
+
+  /// Has the marked processes killed unless the next call comes within `limit`. Nil lifts the limit.
+  package func expectHeartbeat(within limit: Duration?) {
+    shell.write { $0 += "\(limit.map { "\($0.components.seconds)" } ?? "")\n".utf8 }
   }
 
   /// Closes the watchdog's stdin, which simulates the death of this process. Used by tests.

@@ -17,6 +17,8 @@ package struct GraceMachine: Sendable {
   }
 
   private let grace: Duration
+  /// When the latest grace period ended, which is when any extension began.
+  package private(set) var lastGraceEnd = Instant.zero
   private var graceEnd: Instant?
   private var probationEnd: Instant?
   private var isCoordinatorGone = false
@@ -32,7 +34,7 @@ package struct GraceMachine: Sendable {
   /// The shard's connection broke.
   package mutating func detached(at now: Instant) {
     probationEnd = nil
-    graceEnd = graceEnd ?? now + grace
+    graceEnd = min(graceEnd ?? .distantFuture, now + grace)
   }
 
   /// The process that last read the shard is known to have ended.
@@ -48,9 +50,20 @@ package struct GraceMachine: Sendable {
     probationEnd = isOnProbation ? now + GraceLimits.probation : nil
   }
 
+  /// The node runs again after a stall, during which the coordinator may have begun its own grace period. So the stall
+  /// counts as an outage, unless the shard's connection now passes a probation.
+  package mutating func resumed(after stall: Stall, isAttached: Bool, at now: Instant) {
+    func earlier(_ time: Instant) -> Instant { max(.zero, time + (.zero - stall.suspended)) }
+    graceEnd = graceEnd.map(earlier)
+    lastGraceEnd = earlier(lastGraceEnd)
+    guard isAttached else { return }
+    graceEnd = graceEnd ?? now + (Stall.limit(grace: grace) - stall.length)
+    probationEnd = now + GraceLimits.probation
+  }
+
   package mutating func wake(at now: Instant) -> Verdict? {
     guard let deadline, deadline <= now else { return nil }
-    graceEnd = nil
+    lastGraceEnd = graceEnd.take() ?? now
     return probationEnd.take() != nil ? .recovered : isCoordinatorGone ? .extend : .stop
   }
 }

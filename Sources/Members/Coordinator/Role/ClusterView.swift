@@ -25,15 +25,15 @@ final class ClusterView: @unchecked Sendable {
   private(set) var lags = DurationHistogram()
   private var timer: LoopTimer?
   private let startedAt: Instant
+  /// Identifies to clients which coordinators share idempotency keys. For a journal on files the ID is random, because
+  /// a copy of the directory has the original's identity but lacks its later idempotency keys.
   private let journalID: String
 
-  /// - Parameter journalID: identifies to clients which coordinators share idempotency keys. Coordinators that share a
-  ///   PostgreSQL journal pass their common ID. For a journal on files the ID is random, because a copy of the
-  ///   directory has the original's identity but lacks its later idempotency keys.
-  init(service: CoordinatorService, membership: Membership, journalID: String = FencedWriter.makeToken()) {
+  /// - Parameter groupID: the common ID of the coordinators that share a PostgreSQL journal; nil for one on files.
+  init(service: CoordinatorService, membership: Membership, groupID: String? = nil) {
     self.service = service
     self.membership = membership
-    self.journalID = journalID
+    journalID = groupID ?? FencedWriter.makeToken()
     poller = LoadPoller(
       membership: membership, client: service.client, requestBuilder: service.requestBuilder, mode: .continuous)
     watch = NodeWatch(
@@ -72,7 +72,9 @@ final class ClusterView: @unchecked Sendable {
       let nodes = watch?.liveNames ?? []
       return nodes.isEmpty ? nil : nodes
     }
-    service.nodes.ownProcess = membership.meta.started.map { MemberProcessID(name: membership.name, started: $0) }
+    service.nodes.ownProcess = membership.meta.started.map {
+      MemberProcessID(name: membership.name, started: $0, boot: groupID == nil ? BootClock.id : nil)
+    }
     service.nodes.findings = NodeFindings(poller: poller)
     recordLag()
   }

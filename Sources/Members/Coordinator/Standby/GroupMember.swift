@@ -243,7 +243,7 @@ final class GroupMember: @unchecked Sendable {
       _ = try service.listen(http, names: configuration.cluster.hostNames, securedBy: lifecycle.credentials)
       service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated
       service.restore(succession.contents)
-      let view = ClusterView(service: service, membership: membership, journalID: head.groupID)
+      let view = ClusterView(service: service, membership: membership, groupID: head.groupID)
       view.groupMetrics = api.groupMetrics
       term.serve(view, succession.term, cache: opening.directory)
       membership.updateMeta { $0.isStandby = false }

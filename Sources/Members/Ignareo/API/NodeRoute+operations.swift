@@ -7,7 +7,7 @@ extension NodeRoute.Template: RouteTemplate {
   /// The parameters that identify a coordinator's process.
   private static let sender = ["coordinator", "epoch", "term"]
   /// The parameters of a request for a shard's results also identify that process in gossip.
-  private static let reader = sender + ["member", "started"]
+  private static let reader = sender + ["member", "started", "boot"]
 
   private static let table = allCases.map(\.declaration)
 

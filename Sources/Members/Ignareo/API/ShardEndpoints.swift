@@ -45,7 +45,7 @@ final class ShardEndpoints {
 
   /// Called once per second. Expires cached state, and reports the node's load on every shard's response stream.
   func tick() {
-    stallGuard?.tick(stopping: Array(registry.shards.values))
+    stallGuard?.tick(registry.shards.values)
     gates = gates.filter { name, gate in
       gate.prune(hasShards: registry.shards.values.contains { $0.sender.name == name })
     }
@@ -137,6 +137,7 @@ final class ShardEndpoints {
     let policy = gate(of: parameters.sender).policy(for: parameters)
     let shard = ShardRun(parameters, contents: reader, policy: policy, pool: pool, registry: registry)
     registry.add(shard)
+    stallGuard?.willStart(shard)
     shard.start(lines, on: exchange)
   }
 

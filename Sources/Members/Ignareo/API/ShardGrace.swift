@@ -12,6 +12,8 @@ final class ShardGrace {
   private var machine: GraceMachine
   private let pool: TaskPool
   private var timer: LoopTimer?
+  /// The tasks that have an extension, by its length.
+  private var extended: [Duration: [TaskRecord]] = [:]
   private var extensionTimers: [LoopTimer] = []
   private let perform: (GraceMachine.Verdict) -> Void
 
@@ -50,17 +52,28 @@ final class ShardGrace {
 
   /// Stops each of the tasks at the end of its extension, unless a coordinator attaches first.
   func extend(_ records: some Sequence<TaskRecord>) {
-    let groups = Dictionary(grouping: records) { GraceLimits.extension(forTimeout: $0.checkedTask?.timeout) }
-    extensionTimers = groups.map { length, records in
-      pool.loop.schedule(after: length) { [pool] in pool.evict(records, .all) }
-    }
+    extended = Dictionary(grouping: records) { GraceLimits.extension(forTimeout: $0.checkedTask?.timeout) }
+    scheduleExtensions()
   }
 
-  func cancelExtensions() { for timer in exchange(&extensionTimers, with: []) { timer.cancel() } }
+  func cancelExtensions() { extend([]) }
+
+  func resumed(after stall: Stall, isAttached: Bool) {
+    machine.resumed(after: stall, isAttached: isAttached, at: pool.loop.now)
+    schedule()
+    scheduleExtensions()
+  }
 
   func cancel() {
     timer.take()?.cancel()
     cancelExtensions()
+  }
+
+  private func scheduleExtensions() {
+    for timer in extensionTimers { timer.cancel() }
+    extensionTimers = extended.map { length, records in
+      pool.loop.schedule(at: machine.lastGraceEnd + length) { [pool] in pool.evict(records, .all) }
+    }
   }
 
   private func schedule() {

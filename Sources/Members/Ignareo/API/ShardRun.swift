@@ -31,6 +31,8 @@ final class ShardRun: @unchecked Sendable {
   let indexes: [Int]
   /// Whether all of the shard's tasks are safe to run more than once.
   let isRepeatable: Bool
+  /// Whether any of the tasks that are not repeatable runs in a worker process.
+  private let hasWritingWorkers: Bool
   /// The queue in which the shard's tasks wait to start.
   let startGroup: StartGroup
   /// A hash of the batch ID, by which the rate limiter groups the tasks of all shards of the batch.
@@ -91,6 +93,8 @@ final class ShardRun: @unchecked Sendable {
     batchHash = parameters.batch.hashValue
     indexes = lines.map(\.index)
     isRepeatable = lines.allSatisfy { (try? $0.draft.get())?.isRepeatable == true }
+    hasWritingWorkers =
+      !isRepeatable && lines.contains { (try? $0.draft.get()).map { !$0.isRepeatable && $0.runsInWorker } ?? false }
     startGroup = StartGroup(
       sender: parameters.sender.name, batchID: parameters.batch, trace: parameters.trace,
       batch: parameters.batch == nil ? nil : contents.batch,
@@ -246,6 +250,10 @@ final class ShardRun: @unchecked Sendable {
   var graceInNeedOfEvidence: ShardGrace? { hasTasksAtStake && grace?.needsEvidence == true ? grace : nil }
   /// Whether the shard may have unfinished tasks that are not repeatable.
   private var hasTasksAtStake: Bool { !isRepeatable && !hasEnded }
+  var hasWorkersAtStake: Bool { hasWritingWorkers && !hasEnded }
+  var sharesMachineWithCoordinator: Bool {
+    (grace.map(\.reader.process) ?? senderProcess)?.boot.map { $0 == BootClock.id } ?? false
+  }
   /// Whether the exchange broke before all results were sent.
   var isDetached: Bool { if case .discarded = phase { false } else { outlet.isDetached } }
   /// The number of results so far.
@@ -327,6 +335,13 @@ final class ShardRun: @unchecked Sendable {
       }
     grace = current
     return current
+  }
+
+  /// Counts a stall toward the grace period.
+  func resume(after stall: Stall) {
+    guard hasTasksAtStake, stall.length > Limits.minStall else { return }
+    currentGrace().resumed(after: stall, isAttached: isAttached)
+    outlet.setAckTimeout(GraceLimits.probationAckTimeout)
   }
 
   /// Stops all tasks, as the end of a grace period does.

@@ -60,9 +60,6 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   /// Whether responses are reported to an adaptive limit on the task's custom key. If not, a 429 or an outage does not
   /// pause that key.
   var feedsAdaptiveLimit = true
-  /// Set if a `Retry-After` pause began while the current request was queued for a connection. The request is then
-  /// canceled and sent again after the pause, so that it does not occupy a connection slot.
-  var isWithdrawn = false
   /// Whether the attempt was canceled by its timeout. An interrupted request then counts as a failure of its host.
   var hasTimedOut = false
   /// Whether the last request failed because of an outage of its host. Such a failure does not use up an attempt.

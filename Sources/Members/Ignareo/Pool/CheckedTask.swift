@@ -35,6 +35,9 @@ package final class CheckedTask: Sendable {
   /// The size of the task's JSON text and parsed arguments, which counts toward the node's memory limit.
   package let bytes: Int
 
+  /// Whether a worker process runs the task. Only such a task or an HTTP request waits for a slot.
+  var runsInWorker: Bool { prepared.waitsForSlot && FetchKind(type: type.name) == nil }
+
   /// Parses and validates a task's JSON object.
   ///
   /// - Throws: `badArguments`, `unknownTask` or `tooLarge`, with a JSON pointer to the invalid value.

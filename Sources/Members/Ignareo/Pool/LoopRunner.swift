@@ -5,6 +5,7 @@ internal import JSON
 package import Loop
 internal import Messages
 internal import Net
+internal import Synchronization
 
 /// Runs task attempts on one event loop. An attempt stays on that loop from start to end. The runner reports progress
 /// to the node's `TaskPool`, and delivers all reports of one loop iteration together.
@@ -63,8 +64,8 @@ package final class LoopRunner: @unchecked Sendable {
   private var isRetired = false
   /// The unfinished requests of library sessions.
   private var sessionRequestCount = 0
-  /// From this time on, no shard's task may start a request until the `StallGuard` has had its say.
-  var countsAsStalledAt = Instant.distantFuture
+  /// A reading of the `BootClock`, in nanoseconds. Atomic, because workers are started on another loop.
+  private let stalledFrom = Atomic(Int64.max)
   /// The source of randomness for this loop's tasks, for example for backoff jitter.
   var generator = SplitMix64(seed: UInt64.random(in: .min ... .max))
 
@@ -90,6 +91,12 @@ package final class LoopRunner: @unchecked Sendable {
 
   /// Whether coordinators have yet to acknowledge so many results that the node applies backpressure.
   var isCongested: Bool { http.isCongested?() == true }
+
+  /// Whether the node has just woken from a stall. No shard's task may then start a request or a worker until the
+  /// `StallGuard` has stopped the overdue ones. Can be read from any thread.
+  var isStalled: Bool { BootClock.now.nanoseconds > stalledFrom.load(ordering: .acquiring) }
+
+  func countAsStalled(from bootTime: Instant) { stalledFrom.store(bootTime.nanoseconds, ordering: .releasing) }
 
   /// The loop's HTTP client, created on first use. All tasks on the loop share its connections.
   var client: HTTPClient {

@@ -201,6 +201,10 @@ class TaskRun: PooledJob, @unchecked Sendable {
     suspension = .none
   }
 
+  /// Suspends the task while `Shared.isStalled`.
+  @inline(never)
+  final func waitOutStall() async throws { while shared.isStalled { try await sleep(Limits.stallCheckInterval) } }
+
   /// Whether the caller runs directly on this run's carrier. If not, the caller is a Swift task that user code created,
   /// for example with `async let`, and that can be cancelled independently.
   @inline(never)
@@ -296,19 +300,11 @@ extension TaskRun.Shared: TransferObserver {
   /// the pause, so that it does not occupy a connection slot that other keys need.
   func transferMayStart() -> Bool {
     guard whenBegun != nil else { return true }
-    if let pass, pass.remainingPause != nil {
-      pass.isWithdrawn = true
-      return false
-    }
-    guard !withdrawAfterStall() else { return false }
+    guard pass?.remainingPause == nil, !isStalled else { return false }
     begin()
     return true
   }
 
-  /// Withdraws a request that has not been sent if the node has just been frozen. Returns whether it did.
-  func withdrawAfterStall() -> Bool {
-    guard let pass, runner.loop.now > runner.countsAsStalledAt else { return false }
-    pass.isWithdrawn = true
-    return true
-  }
+  /// Whether the attempt belongs to a shard and must not act, because the node has just woken from a stall.
+  var isStalled: Bool { pass != nil && runner.isStalled }
 }

@@ -47,7 +47,7 @@ final class FlowWrite: TransferObserver {
   func transferMayStart() -> Bool {
     // A redirect continues the write.
     guard !hasBegun else { return true }
-    guard !attempt.remarks.isHandedBack, !attempt.withdrawAfterStall(), attempt.transferMayStart() else { return false }
+    guard !attempt.remarks.isHandedBack, !attempt.isStalled, attempt.transferMayStart() else { return false }
     hasBegun = true
     attempt.remarks.lastWrite = name
     attempt.beforeFirstWrite.take()?()

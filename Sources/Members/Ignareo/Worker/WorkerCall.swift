@@ -9,7 +9,7 @@ enum WorkerOutcome: Sendable {
   /// The attempt was cancelled or timed out. `message` describes the state that the attempt was in.
   case stopped(mayHaveTakenEffect: Bool, message: String)
   /// No process received the call, because a `Retry-After` has paused all tasks with the same rate-limit key (usually
-  /// the host).
+  /// the host), or because the node has just woken from a stall.
   case paused
 }
 
@@ -51,6 +51,8 @@ final class WorkerCall: @unchecked Sendable {
   /// Called with true when one of the task's HTTP requests starts waiting for the gate's permission, and with false
   /// when that wait ends.
   var onPermitWait: ((Bool) -> Void)?
+  /// Reads the attempt's `isStalled`.
+  var isStalled: () -> Bool = { false }
   /// Identifies the task in the log. Nil unless a coordinator sent the task.
   var origin: (batch: String, index: UInt32)?
   /// The secrets that the arguments may contain.

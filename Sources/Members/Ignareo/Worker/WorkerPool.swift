@@ -125,10 +125,9 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   }
 
   /// Whether the call's rate limit lets it start now. If not, the call is parked in `paced`, and queued again once it
-  /// may start. If a `Retry-After` has paused the call's rate-limit key, the call finishes as `.paused`, and its task
-  /// waits and resubmits.
+  /// may start. If the call finishes as `.paused` instead, its task waits and resubmits.
   private func mayStart(_ call: WorkerCall) -> Bool {
-    guard call.gateContext?.remainingPause == nil else {
+    guard call.gateContext?.remainingPause == nil, !call.isStalled() else {
       endPacing(of: call)
       call.finish(.paused)
       return false

@@ -46,7 +46,7 @@ enum WorkerTask {
       attempt.pass?.onChange = nil
       attempt.remarks.worker = WorkerReport(output: call.output.text, source: call.source)
       switch outcome {
-      case .paused: continue
+      case .paused: try await context.run.waitOutStall()
       case .succeeded(let success):
         if !success.children.isEmpty { try await add(success.children, context) }
         return success.value
@@ -71,6 +71,7 @@ enum WorkerTask {
     call.onPermitWait = { isWaiting in loop.execute { attempt.setTimeoutPaused(isWaiting) } }
     if let (startLine, index) = attempt.origin, let batch = startLine.batchID { call.origin = (batch, index) }
     call.masks = attempt.masks
+    call.isStalled = { attempt.isStalled }
     call.gateContext = attempt.pass?.context
     call.ticket = attempt.pass?.delegateStart(to: poolLoop)
     attempt.pass?.onChange = { changed in poolLoop.execute { call.change(to: changed) } }

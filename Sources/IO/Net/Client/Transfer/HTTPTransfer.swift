@@ -63,6 +63,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// How long after its scheduled `notBefore` time the request was written; nil if it has no such time or has not been
   /// written.
   @exclusivity(unchecked) package private(set) var lateness: Duration?
+  /// Whether the observer has refused to let a request start.
+  @exclusivity(unchecked) package private(set) var isWithdrawn = false
 
   /// Whether a redirect was followed. If so, a server may have acted on the request, whatever the final status is.
   package var wasRedirected: Bool { followUps.redirectCount > 0 }
@@ -145,7 +147,10 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// Returns false if the transfer is already ending. If the observer refuses the start, this cancels the transfer and
   /// returns false too.
   func confirmStart() -> Bool {
-    if machine.isActive, observer?.transferMayStart() == false { failSoon(.cancelled, "cancelled") }
+    if machine.isActive, observer?.transferMayStart() == false {
+      isWithdrawn = true
+      failSoon(.cancelled, "cancelled")
+    }
     return machine.isActive
   }
 

@@ -1,5 +1,4 @@
 import Clockwork
-import Glibc
 import Loop
 
 /// Computes the true age of a timestamp even if the system's wall clock has been changed (stepped) since.
@@ -92,12 +91,10 @@ struct ClockHistory: Sendable, Equatable {
 }
 
 extension ClockHistory.Reading {
-  /// The current reading; nil if the kernel provides no boot ID or boot clock. Blocks on file I/O.
+  /// The current reading; nil if the kernel provides no boot ID.
   static var now: ClockHistory.Reading? {
-    let boot = String(File.text(at: "/proc/sys/kernel/random/boot_id").prefix { !$0.isWhitespace })
-    var time = timespec()
-    guard !boot.isEmpty, clock_gettime(CLOCK_BOOTTIME, &time) == 0 else { return nil }
-    let sinceBoot = Int64(time.tv_sec) * 1_000 + Int64(time.tv_nsec) / 1_000_000
-    return ClockHistory.Reading(boot: boot, sinceBoot: sinceBoot, wallClock: WallClock.now.milliseconds)
+    BootClock.id.map {
+      Self(boot: $0, sinceBoot: BootClock.now.nanoseconds / 1_000_000, wallClock: WallClock.now.milliseconds)
+    }
   }
 }

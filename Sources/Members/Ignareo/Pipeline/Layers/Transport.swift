@@ -39,11 +39,11 @@ struct Transport: FetchLayer {
         pass?.noteHold(.backoff)
         try await context.sleep(pause)
       }
-      pass?.isWithdrawn = false
+      if attempt.isStalled { try await context.run.waitOutStall() }
       transfer = makeTransfer(&request, into: sink)
       await context.runner.client.run(transfer)
-      // The request is withdrawn, and sent again, if a `Retry-After` pause began while it was queued.
-    } while pass?.isWithdrawn == true && context.cancellation == nil
+      // The request is withdrawn, and sent again, if a `Retry-After` pause or a stall began while it was queued.
+    } while transfer.isWithdrawn && context.cancellation == nil
     // `lateness` is how long after its scheduled start time the request was sent, and is nil without such a time. The
     // start time applies only to one request, so clear it.
     if let late = transfer.lateness {
