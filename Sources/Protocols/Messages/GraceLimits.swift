@@ -9,8 +9,10 @@ package enum GraceLimits {
   package static let probationAckTimeout = Duration.seconds(3)
   /// The latest that a node's grace period begins after the connection to its coordinator was cut.
   package static let noticeTime = ackTimeout + .seconds(1)
-  /// How long a task may outlive `--grace` on a silent node. The last part is the time to kill a worker.
-  package static let stopMargin = noticeTime + probation + .seconds(6)
+  /// How long a task may need to stop, which is longest for a worker that has to be killed.
+  package static let killTime = Duration.seconds(6)
+  /// How long a task may outlive `--grace` on a silent node.
+  package static let stopMargin = noticeTime + probation + killTime
 
   /// The time that a non-restartable task gets after `--grace`, if its node knows that the coordinator's process is
   /// gone.

@@ -286,6 +286,19 @@ def test_the_worker_of_a_frozen_node_has_stopped_when_its_task_is_unknown(cluste
     assert time.time() - pathlib.Path("working").stat().st_mtime > 1
 
 
+def test_a_node_that_freezes_in_an_outage_has_only_the_rest_of_its_grace_period(cluster):
+    main = cluster(node_flags=("--grace", "1", "--worker", ENDLESS))
+    submit(main, [{**TRANSFER, "timeout_s": 10}])
+    until(pathlib.Path("working").exists)
+    began = time.time()
+    main.coordinator.kill()
+    until(lambda: pathlib.Path("working").stat().st_mtime > began + 9)
+    main.members[1].send_signal(signal.SIGSTOP)
+    until(lambda: time.time() - pathlib.Path("working").stat().st_mtime > 2)
+    # The extension ends after 11 s. A whole new allowance would end after 26 s.
+    assert pathlib.Path("working").stat().st_mtime < began + 24
+
+
 @pytest.mark.parametrize("has_own_machine", [False, True])
 def test_a_suspended_node_continues_only_if_its_coordinator_slept_too(cluster, processes, has_own_machine):
     main, shop = cluster(nodes=0), Shop()
@@ -306,7 +319,7 @@ def test_a_suspended_node_continues_only_if_its_coordinator_slept_too(cluster, p
     else:
         write("finish", [])
     statuses = [result["status"] for result in outcomes(main, batch)]
-    assert (statuses.count("ok"), shop.paths().count("/orders")) == ((0, 0) if has_own_machine else (2, 1))
+    assert (statuses, shop.paths().count("/orders")) == ((["unknown"] * 2, 0) if has_own_machine else (["ok"] * 2, 1))
     assert pathlib.Path("debits").read_text() == "debit\n"
 
 

@@ -58,9 +58,12 @@ import Testing
     machine.detached(at: at(0))
     machine.coordinatorIsGone()
     machine.resumed(after: Stall(frozen: .seconds(5), suspended: .seconds(20)), isAttached: false, at: at(10))
-    #expect(machine.wake(at: at(39)) == nil && machine.wake(at: at(45)) == .extend && machine.lastGraceEnd == at(40))
+    #expect(machine.wake(at: at(39)) == nil && machine.wake(at: at(45)) == .extend)
+    #expect(machine.stopTime(extendedBy: .seconds(100)) == at(140))
     machine.resumed(after: Stall(suspended: .seconds(30)), isAttached: false, at: at(50))
-    #expect(machine.deadline == nil && machine.lastGraceEnd == at(10))
+    #expect(machine.deadline == nil && machine.stopTime(extendedBy: .seconds(100)) == at(110))
+    machine.attached(isOnProbation: false, at: at(60))
+    #expect(machine.stopTime(extendedBy: .zero) == nil)
   }
 
   @Test("a re-attachment that lasts ends the outage")

@@ -16,8 +16,11 @@ package enum StrayProcesses {
     kill(with: mark)
   }
 
-  /// Sends SIGKILL to every other process that has inherited `mark`.
-  package static func kill(with mark: ProcessMark) { for stray in strays(with: mark) { Glibc.kill(stray, SIGKILL) } }
+  /// Sends SIGKILL to every other process that has inherited `mark`, and to any process group that it leads, because
+  /// the scan misses the children that start during it.
+  package static func kill(with mark: ProcessMark) {
+    for stray in strays(with: mark) { for target in [-stray, stray] { Glibc.kill(target, SIGKILL) } }
+  }
 
   private static func strays(with mark: ProcessMark) -> [pid_t] {
     allPIDs.filter { $0 != getpid() && mark.matches(environment: environment(of: $0), limits: limits(of: $0)) }

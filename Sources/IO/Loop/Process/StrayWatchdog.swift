@@ -8,7 +8,8 @@ import Glibc
 package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
   /// The watchdog's script. Its stdin is a pipe from this process, so EOF means that this process has died. The script
   /// then sends SIGTERM to every marked process, and SIGKILL two seconds later. A line with a number says in how many
-  /// seconds the next line is due. If that is late, `timeout` exits with 137.
+  /// seconds the next line is due. If that is late, `timeout` exits with 137. Process groups are
+  /// killed first, because a scan misses the children that start during it.
   ///
   /// A process is marked if its environment has the entry `$1`, or if its `RLIMIT_LOCKS` ("Max file locks") starts with
   /// the digits `$2`. `ProcessMark` stores the mark in that limit because Linux does not enforce it, and because a
@@ -19,14 +20,14 @@ package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
       for directory in /proc/[0-9]*; do
         if grep -q "^Max file locks  *$2[0-9]* " "$directory/limits" ||
           tr '\\0' '\\n' < "$directory/environ" | grep -qxF -e "$1"; then
-          kill -"$3" "${directory#/proc/}"
+          kill -"$3" "$4${directory#/proc/}"
         fi
       done 2> /dev/null
     }
     while read -r seconds; do
       while [ -n "$seconds" ]; do
         seconds=$(timeout -s KILL "$seconds" sh -c 'read -r line; echo "$line"')
-        [ $? != 137 ] || signal "$@" KILL
+        [ $? != 137 ] || { signal "$@" KILL -; signal "$@" KILL; }
       done
     done
     signal "$@" TERM
@@ -53,7 +54,7 @@ package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
 
   /// Has the marked processes killed unless the next call comes within `limit`. Nil lifts the limit.
   package func expectHeartbeat(within limit: Duration?) {
-    shell.write { $0 += "\(limit.map { "\($0.components.seconds)" } ?? "")\n".utf8 }
+    shell.write { $0 += "\(limit.map { "\($0.components.seconds + 1)" } ?? "")\n".utf8 }
   }
 
   /// Closes the watchdog's stdin, which simulates the death of this process. Used by tests.

@@ -17,8 +17,8 @@ package struct GraceMachine: Sendable {
   }
 
   private let grace: Duration
-  /// When the latest grace period ended, which is when any extension began.
-  package private(set) var lastGraceEnd = Instant.zero
+  /// When the grace period ended, if the outage has outlasted it.
+  private var expiredAt: Instant?
   private var graceEnd: Instant?
   private var probationEnd: Instant?
   private var isCoordinatorGone = false
@@ -27,6 +27,11 @@ package struct GraceMachine: Sendable {
 
   /// When to call `wake`; nil if nothing is due.
   package var deadline: Instant? { probationEnd ?? graceEnd }
+
+  /// When the tasks stop, or stopped, if the outage lasts and they get this extension. Nil without an outage.
+  package func stopTime(extendedBy length: Duration) -> Instant? {
+    graceEnd.map { max($0, probationEnd ?? $0) } ?? expiredAt.map { $0 + length }
+  }
 
   /// Whether `coordinatorIsGone` would change the verdict.
   package var needsEvidence: Bool { graceEnd != nil && probationEnd == nil && !isCoordinatorGone }
@@ -46,6 +51,7 @@ package struct GraceMachine: Sendable {
   ///   gets lost, so the request alone must not restart the grace period.
   package mutating func attached(isOnProbation: Bool, at now: Instant) {
     isCoordinatorGone = false
+    expiredAt = nil
     graceEnd = isOnProbation ? graceEnd ?? now + grace : nil
     probationEnd = isOnProbation ? now + GraceLimits.probation : nil
   }
@@ -55,7 +61,7 @@ package struct GraceMachine: Sendable {
   package mutating func resumed(after stall: Stall, isAttached: Bool, at now: Instant) {
     func earlier(_ time: Instant) -> Instant { max(.zero, time + (.zero - stall.suspended)) }
     graceEnd = graceEnd.map(earlier)
-    lastGraceEnd = earlier(lastGraceEnd)
+    expiredAt = expiredAt.map(earlier)
     guard isAttached else { return }
     graceEnd = graceEnd ?? now + (Stall.limit(grace: grace) - stall.length)
     probationEnd = now + GraceLimits.probation
@@ -63,7 +69,9 @@ package struct GraceMachine: Sendable {
 
   package mutating func wake(at now: Instant) -> Verdict? {
     guard let deadline, deadline <= now else { return nil }
-    lastGraceEnd = graceEnd.take() ?? now
-    return probationEnd.take() != nil ? .recovered : isCoordinatorGone ? .extend : .stop
+    graceEnd = nil
+    guard probationEnd.take() == nil else { return .recovered }
+    expiredAt = deadline
+    return isCoordinatorGone ? .extend : .stop
   }
 }

@@ -29,6 +29,8 @@ final class ShardGrace {
 
   /// Whether the grace period is running.
   var isWaiting: Bool { machine.deadline != nil }
+  /// When the last task stops if the outage lasts.
+  var stopTime: Instant? { machine.stopTime(extendedBy: extended.keys.max() ?? .zero) }
   var needsEvidence: Bool { machine.needsEvidence }
 
   func detached() {
@@ -71,8 +73,8 @@ final class ShardGrace {
 
   private func scheduleExtensions() {
     for timer in extensionTimers { timer.cancel() }
-    extensionTimers = extended.map { length, records in
-      pool.loop.schedule(at: machine.lastGraceEnd + length) { [pool] in pool.evict(records, .all) }
+    extensionTimers = extended.compactMap { length, records in
+      machine.stopTime(extendedBy: length).map { pool.loop.schedule(at: $0) { [pool] in pool.evict(records, .all) } }
     }
   }
 

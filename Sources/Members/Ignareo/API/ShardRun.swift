@@ -250,6 +250,8 @@ final class ShardRun: @unchecked Sendable {
   var graceInNeedOfEvidence: ShardGrace? { hasTasksAtStake && grace?.needsEvidence == true ? grace : nil }
   /// Whether the shard may have unfinished tasks that are not repeatable.
   private var hasTasksAtStake: Bool { !isRepeatable && !hasEnded }
+  /// During an outage, the time from which the coordinator may take the non-repeatable tasks for stopped.
+  var stoppedBy: Instant? { hasTasksAtStake ? grace?.stopTime.map { $0 + GraceLimits.killTime } : nil }
   var hasWorkersAtStake: Bool { hasWritingWorkers && !hasEnded }
   var sharesMachineWithCoordinator: Bool {
     (grace.map(\.reader.process) ?? senderProcess)?.boot.map { $0 == BootClock.id } ?? false

@@ -25,7 +25,7 @@ final class StallGuard {
   /// Whether a shard that arrives now may have been in a socket's buffer since before a stall.
   var refusesShards: Bool { BootClock.now - lastTick.boot > limit || pool.loop.now < refusesShardsUntil }
 
-  func willStart(_ shard: ShardRun) { if shard.hasWorkersAtStake, !isGuardingWorkers { guardWorkers(true) } }
+  func willStart(_ shard: ShardRun) { if shard.hasWorkersAtStake, !isGuardingWorkers { guardWorkers(for: limit) } }
 
   /// Call this once a second.
   func tick(_ shards: some Collection<ShardRun>) {
@@ -34,9 +34,12 @@ final class StallGuard {
     let frozen = now.monotonic - before.monotonic
     let stall = Stall(frozen: frozen, suspended: now.boot - before.boot - frozen)
     if stall.length > Limits.minStall { resume(Array(shards), after: stall) }
-    guardWorkers(shards.contains(where: \.hasWorkersAtStake))
+    // An outage that has already begun leaves less time for the next stall.
+    let timeLeft = shards.lazy.compactMap(\.stoppedBy).min().map { $0 - now.monotonic } ?? limit
+    let allowance = min(limit, max(timeLeft, Limits.minStall))
+    guardWorkers(for: shards.contains(where: \.hasWorkersAtStake) ? allowance : nil)
     // Each loop gets the evictions first, so no request leaves in between.
-    for runner in pool.runners { runner.loop.execute { [limit] in runner.countAsStalled(from: now.boot + limit) } }
+    for runner in pool.runners { runner.loop.execute { runner.countAsStalled(from: now.boot + allowance) } }
   }
 
   private func resume(_ shards: [ShardRun], after stall: Stall) {
@@ -44,21 +47,22 @@ final class StallGuard {
     var overdue: [ShardRun] = []
     for shard in shards where !shard.hasEnded {
       let seen = shard.sharesMachineWithCoordinator ? stall.onSameMachine : stall
-      if seen.length > limit { overdue.append(shard) } else { shard.resume(after: seen) }
+      let isOverdue = seen.length > limit || shard.stoppedBy ?? .distantFuture < pool.loop.now + seen.suspended
+      if isOverdue { overdue.append(shard) } else { shard.resume(after: seen) }
     }
     guard !overdue.isEmpty else { return }
-    pool.log.warning(
-      "node_stalled",
-      ["seconds": "\(Int(stall.length.inSeconds))", "effect": "it stops the tasks of its coordinators"])
     // No time is left in which a worker could clean up.
-    if overdue.contains(where: \.hasWorkersAtStake) { workers.killProcesses(on: pool.loop) }
+    let killsWorkers = overdue.contains(where: \.hasWorkersAtStake)
+    let effect = "it stops the tasks of its coordinators" + (killsWorkers ? ", and kills all worker processes" : "")
+    pool.log.warning("node_stalled", ["seconds": "\(Int(stall.length.inSeconds))", "effect": effect])
     for shard in overdue { shard.stopTasks() }
+    if killsWorkers { workers.killProcesses(on: pool.loop) }
   }
 
   /// Workers keep running while only the node's process is frozen, so another process must stop them.
-  private func guardWorkers(_ isNeeded: Bool) {
-    guard isNeeded || isGuardingWorkers else { return }
-    isGuardingWorkers = isNeeded
-    workers.expectHeartbeat(within: isNeeded ? limit : nil)
+  private func guardWorkers(for allowance: Duration?) {
+    guard allowance != nil || isGuardingWorkers else { return }
+    isGuardingWorkers = allowance != nil
+    workers.expectHeartbeat(within: allowance)
   }
 }

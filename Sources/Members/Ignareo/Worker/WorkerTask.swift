@@ -50,7 +50,10 @@ enum WorkerTask {
       case .succeeded(let success):
         if !success.children.isEmpty { try await add(success.children, context) }
         return success.value
-      case .failed(let failure): throw failure
+      case .failed(let failure):
+        // A process that was killed because of a stall has not crashed, and its task is about to be cancelled.
+        if failure.code == .workerCrashed { try await context.run.waitOutStall() }
+        throw failure
       case .stopped(let mayHaveTakenEffect, let message):
         guard context.cancellation == .timeout else { throw CancellationError() }
         var failure = TaskFailure(
