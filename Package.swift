@@ -28,7 +28,7 @@ let settings =
 
 /// The directories of `Sources`, lowest layer first. A target imports only from its own layer and lower ones.
 let layers: KeyValuePairs = [
-  "System": ["CCurl", "CLinux", "COpenSSL"],
+  "System": ["CCurl", "CLinux", "COpenSSL", "TimerProcess"],
   "Primitives": ["Checksum", "Clockwork", "Digests"],
   "Formats": ["HTML", "JSON", "JSONScan", "Pattern", "Substitution", "XML"],
   "Protocols": ["DNS", "HTTP", "Messages", "Postgres", "Swim"],
@@ -99,6 +99,7 @@ let package = Package(
       name: "CCurl", path: path(of: "CCurl"), pkgConfig: "libcurl", providers: [.apt(["libcurl4-openssl-dev"])]),
     .systemLibrary(
       name: "COpenSSL", path: path(of: "COpenSSL"), pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
+    target("TimerProcess"),
 
     machine("Clockwork"),
     target("JSONScan"),
@@ -134,7 +135,7 @@ let package = Package(
     // C: embeds the JSON files that `/openapi.json` is merged from.
     target("OpenAPIFiles", [], exclude: ["common", "coordinator", "node"]),
     target("TLS", ["COpenSSL"]),
-    target("Loop", ["Clockwork", "DNS", "TLS", "CLinux"]),
+    target("Loop", ["Clockwork", "DNS", "TLS", "CLinux", "TimerProcess"]),
     target("Charsets", ["Loop"]),
     target(
       "Net",
@@ -212,6 +213,7 @@ let package = Package(
     tests(of: "Fetch", ["Fetch", "Clockwork", "HTTP", "JSON", "Messages"]),
     tests(of: "Cron", ["Cron", "Clockwork"]),
     tests(of: "Checksum", ["Checksum"]),
+    tests(of: "TimerProcess", ["Loop"]),
     tests(of: "Batch", ["Batch", "Fetch", "Messages", "Clockwork", "JSON", "Seeds"]),
     tests(of: "Tables", ["Tables", "JSON", "Messages"]),
     tests(of: "TLS", ["TLS", "Certificates", "COpenSSL"]),

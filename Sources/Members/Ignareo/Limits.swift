@@ -74,6 +74,8 @@ package enum Limits {
   static let shardGrace = Duration.seconds(60)
   /// A shorter interval between two of a node's ticks is ordinary lag.
   static let minStall = Duration.seconds(3)
+  /// The number of different deadlines that outages may give a node's worker processes.
+  static let maxOutageKillTimers = 8
   /// How often a task that is held after a stall checks whether it may continue.
   static let stallCheckInterval = Duration.milliseconds(250)
   /// How long a node needs after a stall to read the shards that were waiting in its sockets.

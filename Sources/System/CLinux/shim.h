@@ -79,6 +79,12 @@ static inline int shim_limit_locks(pid_t process, unsigned long number) {
   return (int)syscall(SYS_prlimit64, process, 10, &limit, 0);
 }
 
+// Returns another process's soft RLIMIT_LOCKS, or RLIM_INFINITY if it cannot be read.
+static inline unsigned long shim_locks_limit(pid_t process) {
+  struct shim_limit limit;
+  return syscall(SYS_prlimit64, process, 10 /* RLIMIT_LOCKS */, 0, &limit) == 0 ? limit.now : ~0UL;
+}
+
 // Writes at `offset`, and asks the kernel to drop the data from the page cache after writeback (Linux 6.14).
 static inline long shim_write_uncached(int descriptor, const void *bytes, long count, long offset) {
   struct iovec part = {(void *)bytes, (size_t)count};

@@ -1,6 +1,8 @@
 """Replacing a member, or pressing Ctrl-C, fails no task."""
 
+import contextlib
 import json
+import os
 import pathlib
 import re
 import signal
@@ -8,6 +10,7 @@ import socket
 import subprocess
 import sys
 import time
+import urllib.request
 
 import pytest
 from harness import PROGRAM, TIMEOUT_S, Site, finish, ignareo, post, results, start, until, write
@@ -24,6 +27,7 @@ for line in sys.stdin:
 """
 TRANSFER = {"task": "transfer"}
 ENDLESS = "transfer=trap '' TERM; read task; while :; do touch working; sleep 0.1; done"
+LOOP = 'while :; do : > "$1"; sleep 0.1; done'
 # After a suspend, only the boot clock shows that time has passed.
 SUSPEND = """
 #define _GNU_SOURCE
@@ -85,6 +89,20 @@ def status(main, batch):
 
 def outcomes(main, batch):
     return results(main.call(f"/batches/{batch}/results?follow=true")[1])
+
+
+def last_touch(name):
+    return pathlib.Path(name).stat().st_mtime
+
+
+def stop_tree(pid):
+    """Stops a process and its descendants, as `docker pause` does, and yields their IDs."""
+    with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+        os.kill(pid, signal.SIGSTOP)
+        yield pid
+        for children in pathlib.Path(f"/proc/{pid}/task").glob("*/children"):
+            for child in children.read_text().split():
+                yield from stop_tree(int(child))
 
 
 def read_until(process, text):
@@ -217,8 +235,8 @@ def test_a_shipped_stop_timeout_outlasts_a_task_of_an_hour(file, pattern, unit_s
     assert int(re.search(pattern, text)[1]) * unit_s >= 65 * 60
 
 
-def start_transfer(cluster):
-    main = cluster(node_flags=("--grace", "1", *worker()), coordinator_flags=("--grace", "1"))
+def start_transfer(cluster, node_grace="1"):
+    main = cluster(node_flags=("--grace", node_grace, *worker()), coordinator_flags=("--grace", "1"))
     batch = submit(main, [TRANSFER])
     until(pathlib.Path("debits").exists)
     return main, batch
@@ -245,21 +263,29 @@ def test_a_started_job_outlives_its_coordinator(cluster, drains):
     assert not drains or node.wait(TIMEOUT_S) == 0
 
 
-def test_a_job_on_a_node_that_is_cut_off_has_stopped_when_it_is_unknown(processes):
+@pytest.mark.parametrize(("grace", "freezes_after"), [(1, None), (20, 33)])
+def test_a_job_on_a_node_that_is_cut_off_has_stopped_when_it_is_unknown(processes, grace, freezes_after):
     first, second = debian_hosts(processes, 2)
 
     def member(role, host, ip, *flags):
         addresses = "--http", f"{ip}:55555", "--gossip", f"{ip}:7946"
-        processes.member(role, "--name", role, "--insecure", "--grace", "1", *flags, on=host.enter, defaults=addresses)
+        flags = "--name", role, "--insecure", "--grace", str(grace), *flags
+        processes.member(role, *flags, on=host.enter, defaults=addresses)
 
     member("coordinator", first, "10.9.0.1", "--data", "data")
     member("node", second, "10.9.0.2", "--join", "10.9.0.1", "--worker", ENDLESS)
+    node = processes.started[-1]
     command = [*first.enter, PROGRAM, "run", "-o", "-", write("tasks.ndjson", [json.dumps(TRANSFER)])]
     with subprocess.Popen([*command, "--coordinator", "10.9.0.1:55555"], stdout=subprocess.PIPE, text=True) as job:
         until(pathlib.Path("working").exists)
         second.shell("ip link set eth0 down")
+        cut = time.time()
+        if freezes_after:
+            # The node gets only the rest of its grace period.
+            until(lambda: last_touch("working") > cut + freezes_after)
+            node.send_signal(signal.SIGSTOP)
         assert results(finish(job).stdout)[0]["status"] == "unknown"
-    assert time.time() - pathlib.Path("working").stat().st_mtime > 1
+    assert last_touch("working") < min(time.time() - 1, cut + grace + 27)
 
 
 def test_a_frozen_node_sends_no_write_of_a_task_that_is_unknown(cluster):
@@ -277,26 +303,65 @@ def test_a_frozen_node_sends_no_write_of_a_task_that_is_unknown(cluster):
     assert shop.writes() == []
 
 
-def test_the_worker_of_a_frozen_node_has_stopped_when_its_task_is_unknown(cluster):
-    main = cluster(node_flags=("--grace", "1", "--worker", ENDLESS), coordinator_flags=("--grace", "1"))
-    batch = submit(main, [TRANSFER])
-    until(pathlib.Path("working").exists)
-    main.members[1].send_signal(signal.SIGSTOP)
+def test_a_frozen_node_loses_only_the_worker_processes_of_its_unknown_tasks(cluster):
+    late_child = "stray=read task; touch started; until [ -e frozen ]; do sleep 0.1; done; setsid sh loop.sh child"
+    write("loop.sh", [LOOP])
+    flags = "--grace", "1", *worker(), "--worker-processes", "transfer=1", "--worker", late_child
+    main = cluster(node_flags=flags, coordinator_flags=("--grace", "1"))
+    node, url = main.members[1], f"http://{main.nodes[0]}"
+    # The process that runs the direct task has run one for the coordinator before.
+    write("finish", [])
+    assert outcomes(main, submit(main, [TRANSFER]))[0]["status"] == "ok"
+    pathlib.Path("finish").unlink()
+    direct = json.loads(main.call("/tasks", TRANSFER, base=url)[1])["tasks"][0]["id"]
+    batch = submit(main, [{"task": "stray"}])
+    until(lambda: pathlib.Path("started").exists() and pathlib.Path("debits").read_text() == "debit\n" * 2)
+    node.send_signal(signal.SIGSTOP)
+    write("frozen", [])
     assert outcomes(main, batch)[0]["status"] == "unknown"
-    assert time.time() - pathlib.Path("working").stat().st_mtime > 1
+    assert time.time() - last_touch("child") > 1
+    node.send_signal(signal.SIGCONT)
+    wait_for_log("node_stalled")
+    write("finish", [])
+    assert json.loads(main.call(f"/tasks/{direct}?wait=30", base=url)[1])["status"] == "ok"
 
 
-def test_a_node_that_freezes_in_an_outage_has_only_the_rest_of_its_grace_period(cluster):
-    main = cluster(node_flags=("--grace", "1", "--worker", ENDLESS))
-    submit(main, [{**TRANSFER, "timeout_s": 10}])
-    until(pathlib.Path("working").exists)
+def test_a_worker_that_is_paused_with_its_node_never_resumes_once_its_task_is_unknown(cluster):
+    write("loop.sh", [LOOP])
+    both = "transfer=read task; setsid sh loop.sh child & sh loop.sh working"
+    main = cluster(node_flags=("--grace", "1", "--worker", both), coordinator_flags=("--grace", "1"))
+    batch = submit(main, [TRANSFER])
+    until(pathlib.Path("child").exists)
     began = time.time()
-    main.coordinator.kill()
-    until(lambda: pathlib.Path("working").stat().st_mtime > began + 9)
-    main.members[1].send_signal(signal.SIGSTOP)
-    until(lambda: time.time() - pathlib.Path("working").stat().st_mtime > 2)
-    # The extension ends after 11 s. A whole new allowance would end after 26 s.
-    assert pathlib.Path("working").stat().st_mtime < began + 24
+    until(lambda: last_touch("child") > began + 3)
+    paused = list(stop_tree(main.members[1].pid))
+    try:
+        assert outcomes(main, batch)[0]["status"] == "unknown"
+        unknown = time.time()
+    finally:
+        for pid in reversed(paused):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGCONT)
+    assert outcomes(main, submit(main, [{"task": "sleep", "args": {"seconds": 0.5}}]))[0]["status"] == "ok"
+    assert max(last_touch("working"), last_touch("child")) < unknown - 1
+
+
+def test_a_task_that_cannot_be_cancelled_does_not_outlive_its_grace_period_for_a_neighbor(cluster):
+    deaf = """transfer=echo '{"hello":{"cancel":true}}'; read one; read two; sh loop.sh working"""
+    write("loop.sh", [LOOP])
+    sizes = "--worker-processes", "transfer=1", "--worker-tasks", "transfer=2"
+    main = cluster(node_flags=("--grace", "1", "--worker", deaf, *sizes))
+    url = f"http://{main.nodes[0]}"
+    main.call("/tasks", TRANSFER, base=url)
+    # The node has no evidence of what became of this sender.
+    query = "id=00000000-0000-7000-8000-000000000001&coordinator=test&epoch=1&term=1&messages=19"
+    body = json.dumps({"index": 0, "attempt": 1, **TRANSFER}).encode() + b"\n"
+    request = urllib.request.Request(f"{url}/shards?{query}", body, {"Content-Type": "application/x-ndjson"})
+    with urllib.request.urlopen(request, timeout=TIMEOUT_S):
+        until(pathlib.Path("working").exists)
+    cut = time.time()
+    until(lambda: time.time() - last_touch("working") > 2)
+    assert last_touch("working") < cut + 1 + 27
 
 
 @pytest.mark.parametrize("has_own_machine", [False, True])
@@ -325,7 +390,7 @@ def test_a_suspended_node_continues_only_if_its_coordinator_slept_too(cluster, p
 
 @pytest.mark.parametrize("ending", ["return", "exit", "successor", "cancel"])
 def test_a_restarted_coordinator_waits_for_the_extension_on_a_silent_node(cluster, ending):
-    main, batch = start_transfer(cluster)
+    main, batch = start_transfer(cluster, node_grace="60")
     node = main.members[1]
     until(pathlib.Path("data/peers").exists)
     node.send_signal(signal.SIGSTOP)

@@ -41,16 +41,38 @@ import Testing
     let stall = isSuspended ? Stall(suspended: .seconds(50)) : Stall(frozen: .seconds(50))
     machine.resumed(after: stall, isAttached: true, at: at(100))
     machine.detached(at: at(103))
-    #expect(machine.deadline == at(110) + GraceLimits.noticeTime)
+    #expect(machine.deadline == at(110))
   }
 
   @Test(
-    "a stall costs nothing if the connection holds, and never lengthens the grace period", arguments: [false, true])
+    "a stall costs nothing if the connection holds", arguments: [false, true])
   mutating func shortStall(holds: Bool) {
     machine.resumed(after: Stall(frozen: .seconds(4)), isAttached: true, at: at(100))
     if holds { #expect(machine.wake(at: at(105)) == .recovered) }
     machine.detached(at: at(105))
-    #expect(machine.deadline == at(165))
+    #expect(machine.deadline == at(holds ? 165 : 156))
+  }
+
+  @Test("the stop time includes the extension as soon as it is earned, so a stall across the verdict costs no task")
+  mutating func earnedExtension() {
+    machine.detached(at: at(0))
+    #expect(machine.stopTime(extendedBy: .seconds(100)) == at(60))
+    machine.coordinatorIsGone()
+    #expect(machine.stopTime(extendedBy: .seconds(100)) == at(160))
+  }
+
+  @Test("tasks stop before they are unknown, also if the node stalls just before it would notice a cut cable")
+  func stallAfterCut() {
+    let stallStart = at(0) + GraceLimits.noticeTime
+    for seconds in 0...100 where .seconds(seconds) <= Stall.limit(grace: .seconds(60)) {
+      var machine = machine
+      let end = stallStart + .seconds(seconds)
+      machine.resumed(after: Stall(frozen: .seconds(seconds)), isAttached: true, at: end)
+      machine.detached(at: end + GraceLimits.probationAckTimeout)
+      let stopped =
+        max(end + GraceLimits.probationAckTimeout, machine.deadline ?? .distantFuture) + GraceLimits.killTime
+      #expect(stopped <= at(60) + GraceLimits.stopMargin, "after a stall of \(seconds) s")
+    }
   }
 
   @Test("the time in which the machine was suspended counts toward the grace period and the extension")

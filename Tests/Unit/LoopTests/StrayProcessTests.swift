@@ -30,27 +30,6 @@ import Testing
     #expect(hasEnded)
   }
 
-  @Test("the watchdog kills a marked process only if a heartbeat is late", arguments: [false, true])
-  func heartbeat(isLifted: Bool) async throws {
-    let loop = try EventLoop.start(name: "strays")
-    defer { loop.stop() }
-    let hasEnded = try await loop.spawn { () async throws -> Bool in
-      let mark = ProcessMark("IGNAREO_TEST_HEARTBEAT")
-      let worker = try ChildProcess(
-        ProcessCommand(executable: "/bin/sleep", arguments: ["sleep", "60"], environment: [mark.environmentEntry]),
-        on: loop)
-      defer { worker.send(SIGKILL) }
-      let watchdog = try StrayWatchdog(of: mark, on: loop)
-      watchdog.expectHeartbeat(within: .seconds(60))
-      watchdog.expectHeartbeat(within: .seconds(1))
-      if isLifted { watchdog.expectHeartbeat(within: nil) }
-      for _ in 0..<(isLifted ? 300 : 3_000) where !worker.hasEnded { try await loop.sleep(for: .milliseconds(10)) }
-      await watchdog.close()
-      return worker.hasEnded
-    }.value
-    #expect(hasEnded == !isLifted)
-  }
-
   @Test("processes with the given mark are terminated, and those with another mark keep running")
   func marked() async throws {
     let loop = try EventLoop.start(name: "strays")

@@ -68,6 +68,12 @@ package final class File: Sendable {
     ownsDescriptor = true
   }
 
+  init(adopting descriptor: Int32, name: String) {
+    self.descriptor = descriptor
+    self.name = name
+    ownsDescriptor = true
+  }
+
   private init(standardStream descriptor: Int32, name: String) {
     // If stdout or stderr was closed at startup, `ProcessSetup` has reopened it as `/dev/null`, where writes would
     // succeed and the output would be lost silently. Use an invalid descriptor so that writes fail.

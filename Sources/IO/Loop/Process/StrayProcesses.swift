@@ -7,19 +7,14 @@ package enum StrayProcesses {
   /// process is excluded. Waits up to `gracePeriod` for them to exit, then sends SIGKILL to every marked process that
   /// is still running.
   package static func terminate(with mark: ProcessMark, gracePeriod: Duration) {
-    for stray in strays(with: mark) { Glibc.kill(stray, SIGTERM) }
+    for stray in strays(with: mark) { kill(stray, SIGTERM) }
     let maxPolls = max(1, Int(gracePeriod / .milliseconds(50)))
     for _ in 0..<maxPolls {
       guard !strays(with: mark).isEmpty else { return }
       usleep(50_000)
     }
-    kill(with: mark)
-  }
-
-  /// Sends SIGKILL to every other process that has inherited `mark`, and to any process group that it leads, because
-  /// the scan misses the children that start during it.
-  package static func kill(with mark: ProcessMark) {
-    for stray in strays(with: mark) { for target in [-stray, stray] { Glibc.kill(target, SIGKILL) } }
+    // Process groups are killed too, because the scan misses the children that start during it.
+    for stray in strays(with: mark) { for target in [-stray, stray] { kill(target, SIGKILL) } }
   }
 
   private static func strays(with mark: ProcessMark) -> [pid_t] {

@@ -7,9 +7,11 @@ import Glibc
 /// Guarded by: the loop's thread.
 package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
   /// The watchdog's script. Its stdin is a pipe from this process, so EOF means that this process has died. The script
-  /// then sends SIGTERM to every marked process, and SIGKILL two seconds later. A line with a number says in how many
-  /// seconds the next line is due. If that is late, `timeout` exits with 137. Process groups are
-  /// killed first, because a scan misses the children that start during it.
+  /// then sends SIGTERM to every marked process, and SIGKILL two seconds later.
+  ///
+  /// On `sweepSignal`, a `KillTimer` has killed children of this process. If they are still zombies a second later,
+  /// this process is frozen, and the script kills their descendants. It kills process groups too, because a scan misses
+  /// the children that start during it.
   ///
   /// A process is marked if its environment has the entry `$1`, or if its `RLIMIT_LOCKS` ("Max file locks") starts with
   /// the digits `$2`. `ProcessMark` stores the mark in that limit because Linux does not enforce it, and because a
@@ -20,20 +22,28 @@ package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
       for directory in /proc/[0-9]*; do
         if grep -q "^Max file locks  *$2[0-9]* " "$directory/limits" ||
           tr '\\0' '\\n' < "$directory/environ" | grep -qxF -e "$1"; then
-          kill -"$3" "$4${directory#/proc/}"
+          kill -"$3" "${directory#/proc/}"
         fi
       done 2> /dev/null
     }
-    while read -r seconds; do
-      while [ -n "$seconds" ]; do
-        seconds=$(timeout -s KILL "$seconds" sh -c 'read -r line; echo "$line"')
-        [ $? != 137 ] || { signal "$@" KILL -; signal "$@" KILL; }
+    sweep() {
+      sleep 1
+      for status in $(grep -l "^PPid:.$PPID$" /proc/[0-9]*/status); do
+        grep -q '^State:.Z' "$status" && mark=$(grep -o " $1[0-9]* " "${status%/*}/limits") || continue
+        for id in $(grep -l "^Max file locks *$mark" /proc/[0-9]*/limits | cut -d / -f 3); do
+          kill -KILL "-$id" "$id"
+        done
       done
-    done
+    }
+    trap 'sweep "$2"; swept=1' URG
+    while swept=; read -r line || [ -n "$swept" ]; do :; done
     signal "$@" TERM
     sleep 2
     signal "$@" KILL
     """
+
+  /// Ignored by default, so it does not disturb the commands that the script runs.
+  static let sweepSignal = SIGURG
 
   private let shell: ChildProcess
   private var onExit: (() -> Void)?
@@ -52,10 +62,8 @@ package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
     shell.delegate = self
   }
 
-  /// Has the marked processes killed unless the next call comes within `limit`. Nil lifts the limit.
-  package func expectHeartbeat(within limit: Duration?) {
-    shell.write { $0 += "\(limit.map { "\($0.components.seconds + 1)" } ?? "")\n".utf8 }
-  }
+  /// Nil once the watchdog has exited.
+  var processGroup: pid_t? { shell.hasEnded ? nil : shell.pid }
 
   /// Closes the watchdog's stdin, which simulates the death of this process. Used by tests.
   func simulateParentDeath() { shell.closeInput() }

@@ -28,9 +28,12 @@ package struct GraceMachine: Sendable {
   /// When to call `wake`; nil if nothing is due.
   package var deadline: Instant? { probationEnd ?? graceEnd }
 
-  /// When the tasks stop, or stopped, if the outage lasts and they get this extension. Nil without an outage.
+  /// When the tasks stop, or stopped, if the outage lasts. Nil without an outage.
+  ///
+  /// - Parameter length: the tasks' extension, which counts if they have earned it.
   package func stopTime(extendedBy length: Duration) -> Instant? {
-    graceEnd.map { max($0, probationEnd ?? $0) } ?? expiredAt.map { $0 + length }
+    let end = graceEnd.map { max($0, probationEnd ?? $0) } ?? expiredAt
+    return end.map { $0 + (isCoordinatorGone ? length : .zero) }
   }
 
   /// Whether `coordinatorIsGone` would change the verdict.

@@ -17,6 +17,7 @@ package struct Stall: Sendable, Equatable {
   /// The stall as a coordinator on the same machine saw it. It was suspended too.
   package var onSameMachine: Stall { Stall(frozen: frozen) }
 
-  /// After a longer stall, the node's tasks may be `unknown` already.
-  package static func limit(grace: Duration) -> Duration { grace + GraceLimits.noticeTime }
+  /// A longer stall ends the node's tasks. `GraceLimits.noticeTime` is not added, because the cable may have been cut
+  /// that long before the stall.
+  package static func limit(grace: Duration) -> Duration { max(grace, GraceLimits.probation) }
 }

@@ -14,15 +14,18 @@ final class ShardGrace {
   private var timer: LoopTimer?
   /// The tasks that have an extension, by its length.
   private var extended: [Duration: [TaskRecord]] = [:]
+  /// The extension that every task can count on, before `extend` names those that get one.
+  private let shortestExtension: Duration
   private var extensionTimers: [LoopTimer] = []
   private let perform: (GraceMachine.Verdict) -> Void
 
   init(
-    _ grace: Duration, reader: (ShardSender, MemberProcessID?), pool: TaskPool,
+    _ grace: Duration, reader: (ShardSender, MemberProcessID?), shortestTimeout: Duration?, pool: TaskPool,
     perform: @escaping (GraceMachine.Verdict) -> Void
   ) {
     machine = GraceMachine(grace: grace)
     self.reader = reader
+    shortestExtension = GraceLimits.extension(forTimeout: shortestTimeout)
     self.pool = pool
     self.perform = perform
   }
@@ -30,7 +33,7 @@ final class ShardGrace {
   /// Whether the grace period is running.
   var isWaiting: Bool { machine.deadline != nil }
   /// When the last task stops if the outage lasts.
-  var stopTime: Instant? { machine.stopTime(extendedBy: extended.keys.max() ?? .zero) }
+  var stopTime: Instant? { machine.stopTime(extendedBy: extended.keys.max() ?? shortestExtension) }
   var needsEvidence: Bool { machine.needsEvidence }
 
   func detached() {

@@ -31,8 +31,6 @@ final class ShardRun: @unchecked Sendable {
   let indexes: [Int]
   /// Whether all of the shard's tasks are safe to run more than once.
   let isRepeatable: Bool
-  /// Whether any of the tasks that are not repeatable runs in a worker process.
-  private let hasWritingWorkers: Bool
   /// The queue in which the shard's tasks wait to start.
   let startGroup: StartGroup
   /// A hash of the batch ID, by which the rate limiter groups the tasks of all shards of the batch.
@@ -93,12 +91,12 @@ final class ShardRun: @unchecked Sendable {
     batchHash = parameters.batch.hashValue
     indexes = lines.map(\.index)
     isRepeatable = lines.allSatisfy { (try? $0.draft.get())?.isRepeatable == true }
-    hasWritingWorkers =
+    let hasWritingWorkers =
       !isRepeatable && lines.contains { (try? $0.draft.get()).map { !$0.isRepeatable && $0.runsInWorker } ?? false }
     startGroup = StartGroup(
       sender: parameters.sender.name, batchID: parameters.batch, trace: parameters.trace,
       batch: parameters.batch == nil ? nil : contents.batch,
-      hasStorePeer: parameters.hasStorePeer)
+      hasStorePeer: parameters.hasStorePeer, workers: hasWritingWorkers ? ShardWorkers() : nil)
     receivedAt = MonotonicClock.now
     if let time = parameters.beginWithin { startDeadline = receivedAt + time }
   }
@@ -252,7 +250,7 @@ final class ShardRun: @unchecked Sendable {
   private var hasTasksAtStake: Bool { !isRepeatable && !hasEnded }
   /// During an outage, the time from which the coordinator may take the non-repeatable tasks for stopped.
   var stoppedBy: Instant? { hasTasksAtStake ? grace?.stopTime.map { $0 + GraceLimits.killTime } : nil }
-  var hasWorkersAtStake: Bool { hasWritingWorkers && !hasEnded }
+  var workersAtStake: ShardWorkers? { hasEnded ? nil : startGroup.workers }
   var sharesMachineWithCoordinator: Bool {
     (grace.map(\.reader.process) ?? senderProcess)?.boot.map { $0 == BootClock.id } ?? false
   }
@@ -330,11 +328,11 @@ final class ShardRun: @unchecked Sendable {
   }
 
   private func currentGrace() -> ShardGrace {
-    let current =
-      grace
-      ?? ShardGrace(registry?.bounds.grace ?? .zero, reader: (sender, senderProcess), pool: pool) { [weak self] in
-        self?.perform($0)
-      }
+    if let grace { return grace }
+    let timeouts = records.values.compactMap(\.checkedTask).filter { !$0.isRepeatable }.map(\.timeout)
+    let current = ShardGrace(
+      registry?.bounds.grace ?? .zero, reader: (sender, senderProcess), shortestTimeout: timeouts.min(), pool: pool
+    ) { [weak self] in self?.perform($0) }
     grace = current
     return current
   }
@@ -354,6 +352,7 @@ final class ShardRun: @unchecked Sendable {
     guard !hasEnded else { return }
     let unfinished = records(of: nil)
     if !hasHandedBackUnstarted { registry?.handBackDetached(of: sender.name) }
+    if verdict == .stop { workersAtStake?.markOverdue() }
     pool.evict(unfinished, verdict == .extend ? .restartable : .all)
     guard verdict == .extend else {
       let count = "\(unfinished.count)"
@@ -418,6 +417,7 @@ final class ShardRun: @unchecked Sendable {
     phase = .ended
     startReporter.stop()
     grace?.cancelExtensions()
+    startGroup.workers?.move(to: nil)
     outlet.close()
     if outlet.isDetached { becomeIdle() }
   }

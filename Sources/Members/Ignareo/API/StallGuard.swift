@@ -12,20 +12,19 @@ final class StallGuard {
   private let pool: TaskPool
   private var lastTick = (monotonic: MonotonicClock.now, boot: BootClock.now)
   private var refusesShardsUntil = Instant.zero
-  private var isGuardingWorkers = false
+  private let workerDeadlines: WorkerDeadlines
 
   init(grace: Duration, pool: TaskPool) {
     limit = Stall.limit(grace: grace)
     self.pool = pool
+    workerDeadlines = WorkerDeadlines(stallLimit: limit, pool: pool)
     tick([])
   }
-
-  private var workers: WorkerPools { pool.runners[0].workers }
 
   /// Whether a shard that arrives now may have been in a socket's buffer since before a stall.
   var refusesShards: Bool { BootClock.now - lastTick.boot > limit || pool.loop.now < refusesShardsUntil }
 
-  func willStart(_ shard: ShardRun) { if shard.hasWorkersAtStake, !isGuardingWorkers { guardWorkers(for: limit) } }
+  func willStart(_ shard: ShardRun) { workerDeadlines.willStart(shard) }
 
   /// Call this once a second.
   func tick(_ shards: some Collection<ShardRun>) {
@@ -37,7 +36,7 @@ final class StallGuard {
     // An outage that has already begun leaves less time for the next stall.
     let timeLeft = shards.lazy.compactMap(\.stoppedBy).min().map { $0 - now.monotonic } ?? limit
     let allowance = min(limit, max(timeLeft, Limits.minStall))
-    guardWorkers(for: shards.contains(where: \.hasWorkersAtStake) ? allowance : nil)
+    workerDeadlines.renew(shards)
     // Each loop gets the evictions first, so no request leaves in between.
     for runner in pool.runners { runner.loop.execute { runner.countAsStalled(from: now.boot + allowance) } }
   }
@@ -51,18 +50,12 @@ final class StallGuard {
       if isOverdue { overdue.append(shard) } else { shard.resume(after: seen) }
     }
     guard !overdue.isEmpty else { return }
-    // No time is left in which a worker could clean up.
-    let killsWorkers = overdue.contains(where: \.hasWorkersAtStake)
-    let effect = "it stops the tasks of its coordinators" + (killsWorkers ? ", and kills all worker processes" : "")
+    let effect = "it stops the tasks of its coordinators"
     pool.log.warning("node_stalled", ["seconds": "\(Int(stall.length.inSeconds))", "effect": effect])
-    for shard in overdue { shard.stopTasks() }
-    if killsWorkers { workers.killProcesses(on: pool.loop) }
-  }
-
-  /// Workers keep running while only the node's process is frozen, so another process must stop them.
-  private func guardWorkers(for allowance: Duration?) {
-    guard allowance != nil || isGuardingWorkers else { return }
-    isGuardingWorkers = allowance != nil
-    workers.expectHeartbeat(within: allowance)
+    for shard in overdue {
+      // No time is left in which a worker could clean up.
+      shard.workersAtStake?.kill()
+      shard.stopTasks()
+    }
   }
 }

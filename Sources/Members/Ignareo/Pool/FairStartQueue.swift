@@ -18,6 +18,8 @@ final class StartGroup: Sendable {
   let batch: ShardBatch?
   /// Whether another node would take over a download if this node's store (its destination for downloads) fails.
   let hasStorePeer: Bool
+  /// Nil unless a task of the shard is not repeatable and runs in a worker process.
+  let workers: ShardWorkers?
   /// The number of attempts that were sent to event loops, and that the loops have not yet started or queued for a rate
   /// or concurrency limit.
   private let inTransit = Atomic<Int>(0)
@@ -26,13 +28,14 @@ final class StartGroup: Sendable {
 
   init(
     sender: String?, batchID: String? = nil, trace: TraceParent? = nil, batch: ShardBatch? = nil,
-    hasStorePeer: Bool = false
+    hasStorePeer: Bool = false, workers: ShardWorkers? = nil
   ) {
     self.sender = sender
     self.batchID = batchID
     self.trace = trace
     self.batch = batch
     self.hasStorePeer = hasStorePeer
+    self.workers = workers
   }
 
   /// Whether the event loops have picked up all attempts that were sent to them.

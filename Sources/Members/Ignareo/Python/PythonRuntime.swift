@@ -32,7 +32,7 @@ struct PythonRuntime: Sendable {
         guard let programs = context.runner.workers.python else {
           throw TaskFailure(.rejected, "Python tasks can run only on a node")
         }
-        return try await WorkerTask.run(arguments, of: program, in: programs, context)
+        return try await WorkerTask.run(arguments, of: program, in: programs, isRepeatable: false, context)
       }
     }
   }

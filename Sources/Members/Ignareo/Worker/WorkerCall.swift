@@ -1,4 +1,5 @@
 internal import JSON
+internal import Loop
 internal import Messages
 internal import Synchronization
 
@@ -41,7 +42,13 @@ final class WorkerCall: @unchecked Sendable {
   /// Decides whether the call starts here or is given up. A coordinator may take back a task that has not started, to
   /// run it on another node. The claim lets either that request or the start succeed, but never both.
   let claim = StartClaim()
-  private(set) var state = State.new
+  private(set) var state = State.new {
+    didSet { if case .held = state {} else if let tree = holder.take() { shardWorkers?.callEnded(in: tree) } }
+  }
+  /// Nil unless a coordinator sent the task, and it is not repeatable.
+  var shardWorkers: ShardWorkers?
+  /// The process for which `shardWorkers` counts this call.
+  private var holder: ProcessTree?
   /// The number of processes that exited without reading this call.
   private(set) var requeueCount = 0
   /// The call's request to the gate for permission to start. Nil if the task has no rate limit.
@@ -104,10 +111,12 @@ final class WorkerCall: @unchecked Sendable {
   func park(at index: Int?) { if let continuation { state = .parked(continuation, index: index) } }
 
   /// Marks the call as sent to `process` under the given ID.
-  func hold(by process: WorkerProcess, id: Int) {
+  func hold(by process: WorkerProcess, running tree: ProcessTree, id: Int) {
     guard let continuation else { preconditionFailure("a call was given away in the state \(state)") }
     state = .held(continuation, by: process, isStopped: false)
     self.id = id
+    holder = tree
+    shardWorkers?.callBegan(in: tree)
     onFirstDispatch?()
     onFirstDispatch = nil
   }

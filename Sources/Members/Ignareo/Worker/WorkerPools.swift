@@ -14,7 +14,7 @@ final class WorkerPools: Sendable {
   let python: PythonPrograms?
   private let log: Log
   /// Terminates strays if the node is killed or frozen. Guarded by: the first loop's thread.
-  nonisolated(unsafe) private var watchdog: StrayWatchdog?
+  nonisolated(unsafe) private(set) var watchdog: StrayWatchdog?
 
   /// Identifies all descendants of this node's workers, even after they have been reparented or changed their session.
   static let mark = ProcessMark("IGNAREO_NODE_PROCESS")
@@ -60,14 +60,6 @@ final class WorkerPools: Sendable {
       for pool in pools { group.addTask { await pool.close() } }
       if let python { group.addTask { await python.close() } }
     }
-  }
-
-  /// Has all worker processes killed unless this is called again in time. Must be called on the first loop.
-  func expectHeartbeat(within limit: Duration?) { watchdog?.expectHeartbeat(within: limit) }
-
-  /// Kills all worker processes and their descendants. The pools replace them.
-  func killProcesses(on loop: EventLoop) {
-    loop.spawn { try? await BlockingCall.run("worker-strays", on: loop) { StrayProcesses.kill(with: Self.mark) } }
   }
 
   /// Terminates all strays when the node stops, including those in their own sessions, such as browser drivers.

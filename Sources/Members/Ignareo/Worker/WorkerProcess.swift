@@ -192,7 +192,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
 
   func send(_ call: WorkerCall, id: Int) {
     guard case .up(let child) = state else { preconditionFailure("a call was given to a process that is \(state)") }
-    call.hold(by: self, id: id)
+    call.hold(by: self, running: ProcessTree(child, mark: mark), id: id)
     child.write { bytes in
       var writer = JSONWriter()
       writer.object {
@@ -230,12 +230,13 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     }
     let id = call.id
     child.write { $0 += "{\"cancel\":\"\(id)\"}\n".utf8 }
-    let timer = pool.loop.schedule(after: specification.limits.cancelGracePeriod) { [weak self] in
+    let timer = pool.loop.schedule(after: specification.limits.cancelGracePeriod) {
+      [weak self, shardWorkers = call.shardWorkers] in
       guard let self else { return }
       if let call = inFlight[id] { abandon(call) }
       // The grace period has expired, so the process must be terminated. If it has other calls, the pool starts a
-      // replacement first, and lets those calls finish.
-      if inFlight.count > 0 { pool.retire(self) } else { terminate(.stop) }
+      // replacement first, and lets those calls finish. A task that is about to be `unknown` cannot run that long.
+      if inFlight.count > 0, shardWorkers?.isOverdue != true { pool.retire(self) } else { terminate(.stop) }
     }
     cancels.add(id, timer: timer)
   }

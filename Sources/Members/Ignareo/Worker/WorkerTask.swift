@@ -19,7 +19,7 @@ enum WorkerTask {
     guard let pool = context.runner.workers[name] else {
       throw TaskFailure(.rejected, "the worker '\(name)' can run only on a node")
     }
-    return try await run(arguments, in: pool, context)
+    return try await run(arguments, in: pool, isRepeatable: pool.specification.isRepeatable, context)
   }
 
   /// Runs one attempt in `pool`.
@@ -30,8 +30,11 @@ enum WorkerTask {
   ///
   /// `attempt.pass` is the attempt's handle on the node's rate limiter. Its `noteHold` records why the attempt is
   /// waiting: for the pause (`backoff`), or for a free process (`capacity`).
+  ///
+  /// - Parameter isRepeatable: the default of the task's type.
   static func run(
-    _ arguments: JSONValue, of program: PythonProgram? = nil, in pool: some WorkerBackend, _ context: TaskContext
+    _ arguments: JSONValue, of program: PythonProgram? = nil, in pool: some WorkerBackend, isRepeatable: Bool,
+    _ context: TaskContext
   ) async throws -> JSONValue {
     let attempt = context.run.shared
     while true {
@@ -42,6 +45,7 @@ enum WorkerTask {
       }
       let call = call(arguments, of: attempt, at: pool.loop)
       call.program = program
+      if !(attempt.declaredRepeatable ?? isRepeatable) { call.shardWorkers = attempt.origin?.line.workers }
       let outcome = await pool.outcome(of: call)
       attempt.pass?.onChange = nil
       attempt.remarks.worker = WorkerReport(output: call.output.text, source: call.source)
