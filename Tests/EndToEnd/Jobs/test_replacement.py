@@ -303,6 +303,21 @@ def test_a_frozen_node_sends_no_write_of_a_task_that_is_unknown(cluster):
     assert shop.writes() == []
 
 
+def test_a_freeze_across_the_end_of_the_grace_period_costs_no_extension(cluster):
+    main, shop = cluster(node_flags=("--grace", "15", *worker())), Shop()
+    batch = submit(main, [TRANSFER, {**shop.payment(), "timeout_s": 2}])
+    until(pathlib.Path("debits").exists)
+    main.coordinator.kill()
+    time.sleep(13)
+    main.members[1].send_signal(signal.SIGSTOP)
+    time.sleep(12)
+    main.members[1].send_signal(signal.SIGCONT)
+    wait_for_log("shard_extended")
+    write("finish", [])
+    main.restart_coordinator()
+    assert {result["index"]: result["status"] for result in outcomes(main, batch)}[0] == "ok"
+
+
 def test_a_frozen_node_loses_only_the_worker_processes_of_its_unknown_tasks(cluster):
     late_child = "stray=read task; touch started; until [ -e frozen ]; do sleep 0.1; done; setsid sh loop.sh child"
     write("loop.sh", [LOOP])
@@ -346,22 +361,23 @@ def test_a_worker_that_is_paused_with_its_node_never_resumes_once_its_task_is_un
     assert max(last_touch("working"), last_touch("child")) < unknown - 1
 
 
-def test_a_task_that_cannot_be_cancelled_does_not_outlive_its_grace_period_for_a_neighbor(cluster):
+@pytest.mark.parametrize("timeout", [60, 1])
+def test_a_task_that_cannot_be_cancelled_does_not_outlive_its_grace_period_for_a_neighbor(cluster, timeout):
     deaf = """transfer=echo '{"hello":{"cancel":true}}'; read one; read two; sh loop.sh working"""
     write("loop.sh", [LOOP])
     sizes = "--worker-processes", "transfer=1", "--worker-tasks", "transfer=2"
-    main = cluster(node_flags=("--grace", "1", "--worker", deaf, *sizes))
+    main = cluster(node_flags=("--grace", "5", "--worker", deaf, *sizes))
     url = f"http://{main.nodes[0]}"
     main.call("/tasks", TRANSFER, base=url)
     # The node has no evidence of what became of this sender.
     query = "id=00000000-0000-7000-8000-000000000001&coordinator=test&epoch=1&term=1&messages=19"
-    body = json.dumps({"index": 0, "attempt": 1, **TRANSFER}).encode() + b"\n"
+    body = json.dumps({"index": 0, "attempt": 1, "timeout_s": timeout, **TRANSFER}).encode() + b"\n"
     request = urllib.request.Request(f"{url}/shards?{query}", body, {"Content-Type": "application/x-ndjson"})
     with urllib.request.urlopen(request, timeout=TIMEOUT_S):
         until(pathlib.Path("working").exists)
     cut = time.time()
     until(lambda: time.time() - last_touch("working") > 2)
-    assert last_touch("working") < cut + 1 + 27
+    assert last_touch("working") < cut + 5 + 27
 
 
 @pytest.mark.parametrize("has_own_machine", [False, True])

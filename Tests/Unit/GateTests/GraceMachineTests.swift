@@ -41,7 +41,7 @@ import Testing
     let stall = isSuspended ? Stall(suspended: .seconds(50)) : Stall(frozen: .seconds(50))
     machine.resumed(after: stall, isAttached: true, at: at(100))
     machine.detached(at: at(103))
-    #expect(machine.deadline == at(110))
+    #expect(machine.deadline == at(111))
   }
 
   @Test(
@@ -50,7 +50,7 @@ import Testing
     machine.resumed(after: Stall(frozen: .seconds(4)), isAttached: true, at: at(100))
     if holds { #expect(machine.wake(at: at(105)) == .recovered) }
     machine.detached(at: at(105))
-    #expect(machine.deadline == at(holds ? 165 : 156))
+    #expect(machine.deadline == at(holds ? 165 : 157))
   }
 
   @Test("the stop time includes the extension as soon as it is earned, so a stall across the verdict costs no task")

@@ -116,7 +116,7 @@ private struct KillTargets {
   private mutating func setGroups(_ groups: [pid_t], of tree: ProcessTree) {
     guard isArmed, let old = trees[tree]?.groups else { return }
     for group in old where !groups.contains(group) { signals.remove(group) }
-    for group in groups where !old.contains(group) { signals.add(group, signal: SIGKILL) }
+    for group in groups { signals.add(group, signal: SIGKILL) }
     trees[tree]?.groups = groups
   }
 }

@@ -17,7 +17,7 @@ final class PipeSignals {
     for descriptor in spare + [readEnd] { close(descriptor) }
   }
 
-  /// Does nothing if the process is out of file descriptors.
+  /// Does nothing if the group has a signal already, or if the process is out of file descriptors.
   func add(_ group: pid_t, signal: Int32) {
     guard armed[group] == nil else { return }
     let descriptor = spare.popLast() ?? open("/proc/self/fd/\(readEnd)", O_RDONLY | O_NONBLOCK | O_CLOEXEC)

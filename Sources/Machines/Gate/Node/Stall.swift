@@ -18,6 +18,6 @@ package struct Stall: Sendable, Equatable {
   package var onSameMachine: Stall { Stall(frozen: frozen) }
 
   /// A longer stall ends the node's tasks. `GraceLimits.noticeTime` is not added, because the cable may have been cut
-  /// that long before the stall.
-  package static func limit(grace: Duration) -> Duration { max(grace, GraceLimits.probation) }
+  /// that long before the stall. One second is, because a stall is measured from the node's last tick.
+  package static func limit(grace: Duration) -> Duration { max(grace, GraceLimits.probation) + .seconds(1) }
 }

@@ -14,18 +14,17 @@ final class ShardGrace {
   private var timer: LoopTimer?
   /// The tasks that have an extension, by its length.
   private var extended: [Duration: [TaskRecord]] = [:]
-  /// The extension that every task can count on, before `extend` names those that get one.
-  private let shortestExtension: Duration
+  /// A coordinator that inherits the shard waits for this extension.
+  private var longestExtension = Duration.zero
   private var extensionTimers: [LoopTimer] = []
   private let perform: (GraceMachine.Verdict) -> Void
 
   init(
-    _ grace: Duration, reader: (ShardSender, MemberProcessID?), shortestTimeout: Duration?, pool: TaskPool,
+    _ grace: Duration, reader: (ShardSender, MemberProcessID?), pool: TaskPool,
     perform: @escaping (GraceMachine.Verdict) -> Void
   ) {
     machine = GraceMachine(grace: grace)
     self.reader = reader
-    shortestExtension = GraceLimits.extension(forTimeout: shortestTimeout)
     self.pool = pool
     self.perform = perform
   }
@@ -33,10 +32,13 @@ final class ShardGrace {
   /// Whether the grace period is running.
   var isWaiting: Bool { machine.deadline != nil }
   /// When the last task stops if the outage lasts.
-  var stopTime: Instant? { machine.stopTime(extendedBy: extended.keys.max() ?? shortestExtension) }
+  var stopTime: Instant? { machine.stopTime(extendedBy: longestExtension) }
   var needsEvidence: Bool { machine.needsEvidence }
 
-  func detached() {
+  /// - Parameter unfinished: the shard's unfinished tasks.
+  func detached(_ unfinished: some Sequence<TaskRecord>) {
+    let timeouts = unfinished.lazy.compactMap(\.checkedTask).filter { !$0.isRepeatable }.map(\.timeout)
+    longestExtension = GraceLimits.extension(forTimeout: timeouts.max() ?? .zero)
     machine.detached(at: pool.loop.now)
     schedule()
   }

@@ -322,17 +322,17 @@ final class ShardRun: @unchecked Sendable {
     case .disconnected:
       window?.release(through: .max)
       pool.log.info("shard_detached", ["shard": id.text, "coordinator": sender.name])
-      currentGrace().detached()
+      currentGrace().detached(records.values)
       if hasEnded { becomeIdle() } else { registry?.onDetach() }
     }
   }
 
   private func currentGrace() -> ShardGrace {
-    if let grace { return grace }
-    let timeouts = records.values.compactMap(\.checkedTask).filter { !$0.isRepeatable }.map(\.timeout)
-    let current = ShardGrace(
-      registry?.bounds.grace ?? .zero, reader: (sender, senderProcess), shortestTimeout: timeouts.min(), pool: pool
-    ) { [weak self] in self?.perform($0) }
+    let current =
+      grace
+      ?? ShardGrace(registry?.bounds.grace ?? .zero, reader: (sender, senderProcess), pool: pool) { [weak self] in
+        self?.perform($0)
+      }
     grace = current
     return current
   }
@@ -349,10 +349,13 @@ final class ShardRun: @unchecked Sendable {
 
   private func perform(_ verdict: GraceMachine.Verdict) {
     guard verdict != .recovered else { return outlet.setAckTimeout(GraceLimits.ackTimeout) }
+    // A task that ignores its cancellation, also one that has timed out, runs as long as its process has other tasks.
+    if verdict == .stop, let workers = startGroup.workers {
+      pool.loop.schedule(after: GraceLimits.killTime) { workers.kill() }
+    }
     guard !hasEnded else { return }
     let unfinished = records(of: nil)
     if !hasHandedBackUnstarted { registry?.handBackDetached(of: sender.name) }
-    if verdict == .stop { workersAtStake?.markOverdue() }
     pool.evict(unfinished, verdict == .extend ? .restartable : .all)
     guard verdict == .extend else {
       let count = "\(unfinished.count)"
@@ -444,6 +447,7 @@ final class ShardRun: @unchecked Sendable {
   func discard(isReleased: Bool) {
     guard phase != .discarded else { return }
     grace.take()?.cancel()
+    startGroup.workers?.move(to: nil)
     retentionTimer.take()?.cancel()
     registry?.remove(self, isReleased: isReleased)
     let wasRunning = phase == .running

@@ -50,7 +50,7 @@ final class StallGuard {
       if isOverdue { overdue.append(shard) } else { shard.resume(after: seen) }
     }
     guard !overdue.isEmpty else { return }
-    let effect = "it stops the tasks of its coordinators"
+    let effect = "it stops the tasks of its coordinators, and kills the worker processes of non-repeatable ones"
     pool.log.warning("node_stalled", ["seconds": "\(Int(stall.length.inSeconds))", "effect": effect])
     for shard in overdue {
       // No time is left in which a worker could clean up.

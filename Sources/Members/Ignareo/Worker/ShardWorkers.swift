@@ -3,28 +3,36 @@ internal import Loop
 /// The worker processes that hold non-repeatable tasks of one shard. They must not outlive the time at which those
 /// tasks may be `unknown`.
 final class ShardWorkers: Sendable {
+  /// Counts one call for as long as the object lives.
+  final class Entry: Sendable {
+    private let workers: ShardWorkers
+    private let process: ProcessTree
+
+    init(_ process: ProcessTree, in workers: ShardWorkers) {
+      self.workers = workers
+      self.process = process
+      workers.callBegan(in: process)
+    }
+
+    deinit { workers.callEnded(in: process) }
+  }
+
   private struct State {
     /// The number of the shard's calls in each process.
     var calls: [ProcessTree: Int] = [:]
     var timer: KillTimer?
-    var isOverdue = false
   }
 
   private let state = Lock(State())
 
-  /// Whether the shard's grace period has ended without an extension.
-  var isOverdue: Bool { state.withLock { $0.isOverdue } }
-
-  func markOverdue() { state.withLock { $0.isOverdue = true } }
-
-  func callBegan(in process: ProcessTree) {
+  private func callBegan(in process: ProcessTree) {
     state.withLock {
       $0.calls[process, default: 0] += 1
       if $0.calls[process] == 1 { $0.timer?.add(process) }
     }
   }
 
-  func callEnded(in process: ProcessTree) {
+  private func callEnded(in process: ProcessTree) {
     state.withLock {
       $0.calls[process]? -= 1
       guard $0.calls[process] == 0 else { return }

@@ -1,5 +1,4 @@
 internal import JSON
-internal import Loop
 internal import Messages
 internal import Synchronization
 
@@ -42,13 +41,7 @@ final class WorkerCall: @unchecked Sendable {
   /// Decides whether the call starts here or is given up. A coordinator may take back a task that has not started, to
   /// run it on another node. The claim lets either that request or the start succeed, but never both.
   let claim = StartClaim()
-  private(set) var state = State.new {
-    didSet { if case .held = state {} else if let tree = holder.take() { shardWorkers?.callEnded(in: tree) } }
-  }
-  /// Nil unless a coordinator sent the task, and it is not repeatable.
-  var shardWorkers: ShardWorkers?
-  /// The process for which `shardWorkers` counts this call.
-  private var holder: ProcessTree?
+  private(set) var state = State.new
   /// The number of processes that exited without reading this call.
   private(set) var requeueCount = 0
   /// The call's request to the gate for permission to start. Nil if the task has no rate limit.
@@ -60,6 +53,8 @@ final class WorkerCall: @unchecked Sendable {
   var onPermitWait: ((Bool) -> Void)?
   /// Reads the attempt's `isStalled`.
   var isStalled: () -> Bool = { false }
+  /// Nil unless a coordinator sent the task, and it is not repeatable.
+  var shardWorkers: ShardWorkers?
   /// Identifies the task in the log. Nil unless a coordinator sent the task.
   var origin: (batch: String, index: UInt32)?
   /// The secrets that the arguments may contain.
@@ -111,12 +106,10 @@ final class WorkerCall: @unchecked Sendable {
   func park(at index: Int?) { if let continuation { state = .parked(continuation, index: index) } }
 
   /// Marks the call as sent to `process` under the given ID.
-  func hold(by process: WorkerProcess, running tree: ProcessTree, id: Int) {
+  func hold(by process: WorkerProcess, id: Int) {
     guard let continuation else { preconditionFailure("a call was given away in the state \(state)") }
     state = .held(continuation, by: process, isStopped: false)
     self.id = id
-    holder = tree
-    shardWorkers?.callBegan(in: tree)
     onFirstDispatch?()
     onFirstDispatch = nil
   }

@@ -13,7 +13,9 @@ final class WorkerPools: Sendable {
   /// Nil without `--python`.
   let python: PythonPrograms?
   private let log: Log
-  /// Terminates strays if the node is killed or frozen. Guarded by: the first loop's thread.
+  /// Terminates strays if the node is killed, or is frozen when a `KillTimer` expires.
+  ///
+  /// Guarded by: the first loop's thread.
   nonisolated(unsafe) private(set) var watchdog: StrayWatchdog?
 
   /// Identifies all descendants of this node's workers, even after they have been reparented or changed their session.

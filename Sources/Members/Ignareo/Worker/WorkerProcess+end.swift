@@ -6,6 +6,7 @@ internal import Net
 /// to restart the process.
 extension WorkerProcess {
   func child(_ child: ChildProcess, ended termination: ProcessTermination) {
+    shardEntries = [:]
     if state.acceptsOutput { try? lines.finish { line, _ in handleLine(line, isTruncated: true) } }
     // Responses that were written before the exit still count, so wait until they have been parsed.
     if linesBeingParsed > 0 {

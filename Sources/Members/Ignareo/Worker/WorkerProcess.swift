@@ -45,6 +45,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   var inFlight = InFlightCalls()
   /// The calls for which a cancel message has been sent, and that the process has not responded to.
   var cancels = PendingCancels()
+  /// The non-repeatable tasks of coordinators that the process may be running, by ID. Includes abandoned ones.
+  var shardEntries: [Int: ShardWorkers.Entry] = [:]
   /// The permits that the child process has requested or holds.
   private(set) lazy var permits = PermitTable(on: pool.loop) { [weak self] in self?.reply($1, to: $0) }
   /// Detects a process that keeps asking for permits without reading the node's replies.
@@ -192,7 +194,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
 
   func send(_ call: WorkerCall, id: Int) {
     guard case .up(let child) = state else { preconditionFailure("a call was given to a process that is \(state)") }
-    call.hold(by: self, running: ProcessTree(child, mark: mark), id: id)
+    call.hold(by: self, id: id)
+    if let workers = call.shardWorkers { shardEntries[id] = .init(ProcessTree(child, mark: mark), in: workers) }
     child.write { bytes in
       var writer = JSONWriter()
       writer.object {
@@ -230,13 +233,12 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     }
     let id = call.id
     child.write { $0 += "{\"cancel\":\"\(id)\"}\n".utf8 }
-    let timer = pool.loop.schedule(after: specification.limits.cancelGracePeriod) {
-      [weak self, shardWorkers = call.shardWorkers] in
+    let timer = pool.loop.schedule(after: specification.limits.cancelGracePeriod) { [weak self] in
       guard let self else { return }
       if let call = inFlight[id] { abandon(call) }
       // The grace period has expired, so the process must be terminated. If it has other calls, the pool starts a
-      // replacement first, and lets those calls finish. A task that is about to be `unknown` cannot run that long.
-      if inFlight.count > 0, shardWorkers?.isOverdue != true { pool.retire(self) } else { terminate(.stop) }
+      // replacement first, and lets those calls finish.
+      if inFlight.count > 0 { pool.retire(self) } else { terminate(.stop) }
     }
     cancels.add(id, timer: timer)
   }

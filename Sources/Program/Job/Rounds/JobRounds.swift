@@ -158,7 +158,7 @@ struct JobRounds {
     guard var round = ledger.record.round, let batch = round.batch else { return }
     // The embedded node logs which tasks it has sent. That log is not synced, so it is valid only until the next
     // reboot, and `boot` records the kernel's boot id.
-    if round.boot != nil { round.boot = AttemptHistory.currentBoot }
+    if round.boot != nil { round.boot = BootClock.id }
     round.isDrained = false
     ledger.record.round = round
     try store.commitRecord(of: ledger)
@@ -192,7 +192,7 @@ struct JobRounds {
     if case .resendable = request.tasks { emit(.addedTasksKeepSettings) }
     if job.coordinator == nil, ledger.hasSideEffects {
       try LineFile(path: store.attempts(of: ledger.record), length: 0).truncate(to: 0)
-      ledger.record.round?.boot = AttemptHistory.currentBoot
+      ledger.record.round?.boot = BootClock.id
     }
     try store.commit(ledger)
     backend.logAttempts(to: store.attempts(of: ledger.record))

@@ -11,10 +11,6 @@ struct AttemptHistory {
     case ended(JSONValue)
   }
 
-  /// The kernel's boot id, which changes with each reboot.
-  static let currentBoot = File.text(at: "/proc/sys/kernel/random/boot_id").split(separator: "\n").first
-    .map(String.init)
-
   private let reader: LineFile.Reader
   /// For each task index, the number of attempts that may have taken effect, and the offset of the last attempt's
   /// result.
@@ -23,7 +19,7 @@ struct AttemptHistory {
   /// Returns nil unless the log is known to be complete: it was synced when the round (the job's batch) was suspended,
   /// or the host has not rebooted since it was written.
   init?(at path: String, of round: JobRecord.Round) {
-    guard round.boot != nil, round.isDrained || round.boot == Self.currentBoot, let file = try? LineFile(path: path)
+    guard round.boot != nil, round.isDrained || round.boot == BootClock.id, let file = try? LineFile(path: path)
     else { return nil }
     self.init(file)
   }
