@@ -22,8 +22,8 @@ private let example = URL(filePath: #filePath).deletingLastPathComponent().delet
       #expect(results.allSatisfy { $0["value"]?["status"]?.int == 200 })
       #expect(Set(results.compactMap { $0["node"]?.string }).count == 2)
       let workers = cluster.children.flatMap { children(of: $0.pid) }
-      // Each node has two worker processes, plus a watchdog shell that kills any processes left behind.
-      #expect(workers.count == 2 * 3)
+      // Each node has two worker processes, a watchdog shell that kills any processes left behind, and a kill timer.
+      #expect(workers.count == 2 * 4)
       cluster.up.send(SIGTERM)
       #expect(try await cluster.up.exitStatus() == 0)
       #expect(!workers.contains { Program.isRunning($0) })

@@ -71,7 +71,8 @@ extension WorkerProcess {
       call.diagnostics = outputLogger.secrets.masking(diagnostics: diagnostics)
       abandon(call)
     case .response(let id, let result):
-      shardEntries[id] = nil
+      // Released last: the next call usually belongs to the same shard, and then the kill timer needs no system call.
+      defer { shardEntries[id] = nil }
       // A stopped call is abandoned (finished without a response) if the process cannot cancel it. Its late response
       // only frees capacity for another call.
       guard !cancels.remove(id) else { return slotFreed() }
